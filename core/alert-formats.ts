@@ -1,4 +1,5 @@
-// The body formats of alert webhooks, and which one a URL expects. Apart from core/alerts, since the schema needs it too.
+// The body formats of alert webhooks, and how the format is inferred from a webhook's URL. It is outside core/alerts
+// because the configuration schema needs it too.
 import type { TextOrSecret } from './secret-reference.ts';
 
 export const ALERT_FORMATS = ['json', 'slack', 'discord', 'teams', 'pagerduty'] as const;

@@ -1,4 +1,5 @@
-// The limits of a key-value entry and its default content types, for the edge and for the command line.
+// The limits of a key-value entry, its default content types and the validation of keys, shared by the edge and the
+// command line.
 
 declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 

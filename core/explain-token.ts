@@ -1,5 +1,6 @@
-// A token that lets its bearer see how one request was handled: "1.EXPIRY.MAC", with EXPIRY in epoch seconds, base
-// 36. It grants nothing else: reading the explanation needs the role `read`, and so did getting the token.
+// Formats and parses the token that a client sends in `Roundel-Explain` to have the edge record how it handled a
+// request: "1.EXPIRY.MAC", with EXPIRY in epoch seconds, base 36. It grants nothing else: reading the explanation needs
+// the role `read`, and so did getting the token.
 
 const TOKEN = /^1\.([0-9a-z]{1,8})\.([\w-]{43})$/;
 
@@ -18,7 +19,10 @@ export function signedExplainToken({ value }: { readonly value: string }, mac: s
   return `${value}.${mac}`;
 }
 
-/** Time of expiry (epoch ms) if the MAC matches the text. Null if it does not look like a token. */
+/**
+ * Parses a token without verifying it: the caller must check `mac` against `text`, and `expiresAt` (epoch ms). Returns
+ * null if it is malformed.
+ */
 export function readExplainToken(
   token: string,
 ): { readonly expiresAt: number; readonly text: string; readonly mac: string } | null {

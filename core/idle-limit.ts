@@ -1,5 +1,6 @@
-// `timeouts.idleMs: 0` lifts the idle timeout only for response bodies that are not stored. Other transfers hold memory,
-// a lease or a pending retry that others depend on, so they keep one.
+// The idle timeout of transfers that must always have one. `timeouts.idleMs: 0` lifts it only for response bodies that
+// are not cached. Other transfers hold memory, a lease or a pending retry that other requests depend on, so they get
+// the default.
 
 export const IDLE_MS_DEFAULT = 60_000;
 

@@ -1,6 +1,7 @@
 // The one memory budget of an isolate. Whatever buffers a body or a value reserves its bytes here first, and the memory
-// tier gets what is left. The runtime can cancel a request without running `finally`, so reservations expire.
-// On Cloudflare, replicas may run in the edge's isolate. Their memory then comes out of the same budget.
+// tier (the in-memory cache) gets what is left. The runtime can cancel a request without running `finally`, so
+// reservations expire. On Cloudflare, shard replicas may run in the edge's isolate; their memory then comes out of the
+// same budget.
 
 const MIB = 1_048_576;
 /** Buffers, memory tier and replicas together. Code, connections and garbage need the other half of Cloudflare's 128 MB. */
@@ -32,9 +33,9 @@ export interface Reservation {
    * capacity. `usesHeadroom` is for a holder that others wait for.
    */
   resize(bytes: number, usesHeadroom?: boolean): boolean;
-  /** Like `resize`, but any growth is borrowed. */
+  /** Like `resize`, but any growth comes from the extra allowance for coalesced fetches (`BORROWED_BYTES_MAX`). */
   borrow(bytes: number): boolean;
-  /** Postpones the expiry. If the holder was only late, its bytes count again. */
+  /** Postpones the expiry. If the reservation has already expired, its bytes are counted again. */
   renew(): void;
   /** Idempotent. */
   release(): void;

@@ -1,4 +1,5 @@
-// Randomness as an argument, so that every run can be repeated.
+// A seeded pseudo-random number generator, and the interface through which code takes randomness as an argument, so
+// that runs can be repeated. Not for cryptography.
 
 export interface Random {
   /** Uniform in [0, 1), 32 bits of resolution. */

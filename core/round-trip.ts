@@ -1,4 +1,5 @@
-// Derives a timeout from the measured round-trip times to one object, which may be on another continent.
+// Derives an adaptive timeout from the measured round-trip times to one Durable Object, which may be on another
+// continent.
 
 export class RoundTrip {
   #estimateMs: number | null = null;

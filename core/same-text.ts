@@ -1,4 +1,4 @@
-// Compares a secret with text from a client.
+// Constant-time string comparison, for checking text from a client against a secret without a timing side channel.
 
 /** Takes the same time for all texts of equal length. */
 export function isSameText(a: string, b: string): boolean {

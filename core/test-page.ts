@@ -1,8 +1,9 @@
-// What `roundel verify` and the edge agree on: the names of a run's own data, and the page that it sends through the cache.
+// Constants shared by the edge and `roundel verify`, the command that tests a running deployment: the names of a test
+// run's data, and the page that it sends through the cache.
 
 export const VERIFY_NAMESPACE = 'roundel-verify';
 
-/** Of keys and pages, so that a run that is killed leaves nothing behind for long. */
+/** The TTL of test keys and pages is short, so that a run that is killed leaves nothing behind for long. */
 export const VERIFY_TTL_SECONDS = 120;
 
 export const PAGE_HEADERS = {

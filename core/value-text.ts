@@ -1,4 +1,5 @@
-// Stored bytes in JSON: as text if they are UTF-8, so that a value put as text comes back as text, otherwise in base64.
+// Represents stored bytes in JSON: as text if they are UTF-8, so that a value put as text comes back as text, otherwise
+// in base64. Also has the base64 and base64url conversions.
 
 declare const TextDecoder: new (
   encoding: string,

@@ -1,6 +1,7 @@
-// The Directory holds what all edges must agree on, and no request waits for: configuration versions, health statuses,
-// the shard map and its replicas. It is one Durable Object, and each change is one synchronous transaction, so if two
-// administrators change the same version, exactly one succeeds. This class only dispatches to the parts in directory/.
+// The Directory is the singleton Durable Object that stores what all edges (Worker isolates) must agree on:
+// configuration versions, backend health statuses, the shard map and its replicas. Edges poll it and cache the result.
+// Each change is one synchronous transaction, so if two administrators change the same version, exactly one succeeds.
+// This class only dispatches to the parts in directory/.
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';
 import type { LoggedPurge } from '../core/purging/rollback-detector.ts';

@@ -1,5 +1,7 @@
-// Runs the active health checks of one pool for all edges, so that the cost does not grow with their number. It runs on
-// alarms: between probes the object may hibernate, and a restart loses nothing.
+// The Durable Object that runs the active health checks of one pool from one vantage (probe location) and reports the
+// results to the Directory, which passes them to all edges. So the cost does not grow with the number of edges. It also
+// probes at once when an edge suspects a backend. It runs on alarms: between probes the object may hibernate, and a
+// restart loses nothing.
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
@@ -56,7 +58,7 @@ const REQUESTS_PER_ALARM = 900;
  * ends an alarm after 15.
  */
 const ALARM_MS_MAX = 300_000;
-/** For a check that follows redirects. */
+/** The most requests that one check makes if it follows redirects. */
 const REQUESTS_PER_CHECK = 6;
 const REPORT_RETRY_MS = 1_000;
 /**

@@ -1,4 +1,5 @@
-// Stores what all isolates have counted, and events. Isolates send batches, outside the path of requests. A batch is
+// The singleton Durable Object that stores the request counts of all isolates, events and request explanations, for the
+// admin API and the dashboard. It also sends alerts. Isolates send batches, outside the path of requests. A batch is
 // stored whole or not at all, and one that arrives twice counts once.
 import type { Delivery } from '../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../core/api/alerts.ts';
@@ -90,7 +91,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     return schedule;
   }
 
-  /** Never rejects: the batch is stored. */
+  /**
+   * If the number of metric series is near its limit, frees those of removed routes and backends. Never rejects,
+   * because the batch is already stored.
+   */
   async #freeSlots(nowMs: number): Promise<void> {
     try {
       if (nowMs - this.#freedSlotsAt < FREE_SLOTS_EVERY_MS || !this.counters.isNearlyFull()) return;

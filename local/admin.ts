@@ -1,4 +1,5 @@
-// The program behind the commands of `roundel` that talk to an edge, on this machine or deployed.
+// The entry point of the `roundel` CLI's admin commands, which call the admin API of a running Roundel, on this machine
+// or deployed.
 import { program } from './admin/commands.ts';
 import { run } from './admin/run.ts';
 

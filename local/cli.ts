@@ -48,7 +48,7 @@ const ADMIN_COMMANDS = new Set(
 const [name = '--help'] = process.argv.slice(2);
 const program = Object.hasOwn(PROGRAMS, name) ? PROGRAMS[name] : undefined;
 if (program) {
-  // They read their arguments where every program does.
+  // Removes the command's name, so that the program finds its own arguments at the usual position.
   process.argv.splice(2, 1);
   await program();
 } else if (ADMIN_COMMANDS.has(name)) {

@@ -1,5 +1,6 @@
-// `npm start` in a clone, `roundel start` of a package. Loading the program takes a moment, in which a reload or a log
-// rotation would kill it. There is nothing to reload yet, since the files are read afterwards.
+// The entry point of `npm start` in a clone and `roundel start` in a package. It ignores SIGUSR2 (reload, log rotation)
+// before it imports the real program, because that takes a moment in which the signal would kill the process. There is
+// nothing to reload yet, since the files are read afterwards.
 export {};
 
 process.on('SIGUSR2', () => {});

@@ -1,4 +1,5 @@
-// Waits for a promise under a `AdaptiveTimeout`, which is consulted again each time its interval has elapsed.
+// Waits for a promise under an `AdaptiveTimeout`: a function that returns how much longer to wait, and is called again
+// each time that wait has elapsed. This lets a call to a slow but live shard outlast its first timeout.
 import type { AdaptiveTimeout } from '../core/overload/call-gate.ts';
 import { within } from './waiting.ts';
 

@@ -1,5 +1,6 @@
-// Graceful shutdown: whether this process is draining. workerd waits for every open request, so those that never end by
-// themselves (watches, Redis connections) must be notified. Never set on Cloudflare.
+// Graceful shutdown: tracks whether this process is draining, that is, finishing its open requests before it exits.
+// workerd waits for every open request, so those that never end by themselves (watches, Redis connections, event
+// streams) must be notified. A drain never begins on Cloudflare.
 import { isEventStream } from '../core/http/event-stream.ts';
 
 const PROBE_INTERVAL_MS = 500;
@@ -28,8 +29,9 @@ export function beginDrain(): void {
 }
 
 /**
- * workerd notices that a client has closed its connection only when a write fails, so a quiet event stream would hold up
- * the drain. From then on it gets comment lines, which clients ignore. Other responses are returned as they are.
+ * workerd notices that a client has closed its connection only when a write fails, so a quiet event stream would hold
+ * up the drain. Once the drain has begun, such a stream gets comment lines, which clients ignore. Other responses are
+ * returned as they are.
  */
 export function withDrainProbes(response: Response, request: Request): Response {
   const { headers } = response;

@@ -1,4 +1,4 @@
-// HMAC-SHA-256 (RFC 2104) of a text, with a secret text as key.
+// Signs strings with HMAC-SHA-256 (RFC 2104), using a secret string as the key.
 import { base64UrlOf } from '../core/value-text.ts';
 
 /** Results are in base64url without padding, 43 characters long. */

@@ -9,7 +9,7 @@ const LINGER_MS = 30_000;
 const LINGER_IDLE_MS = 5_000;
 const LINGER_BYTES_MAX = 128 * 1024 * 1024;
 
-/** Makes the reader of a body release it. */
+/** Makes the current reader of a request body release its lock on the stream. */
 export type Release = () => Promise<void>;
 
 /** `response` has a short body that is in memory. `release`: null if nothing is reading `upload`. */

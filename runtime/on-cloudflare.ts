@@ -1,4 +1,5 @@
-// Detects whether the edge runs on Cloudflare's network: only there does a request name its data center.
+// Reads Cloudflare's metadata about a request (`request.cf`): whether the Worker runs on Cloudflare's network rather
+// than self-hosted (only there does a request name its data center), and the client's original Accept-Encoding.
 
 export interface FromPlatform {
   /** Cloudflare's metadata about the request. */

@@ -1,4 +1,5 @@
-// Reads a stream with an idle timeout: a slow sender may take any time, a stalled one may not.
+// Reads a stream, into one buffer or chunk by chunk, with a size limit and an idle timeout: a slow sender may take any
+// time, a stalled one may not.
 import { discard } from './discard.ts';
 import { within } from './waiting.ts';
 

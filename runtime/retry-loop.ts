@@ -1,6 +1,6 @@
-// The retry loop of all shard calls, from the edge and from objects, including failover to another replica. It calls
-// the primary or the nearest replica first, then the replica that a rejection names, until the deadline.
-// core/sharding/group-call.ts decides what follows each failure.
+// The retry loop of all calls to a shard (a group of replicas with one primary), from the Worker and from Durable
+// Objects, including failover to another replica. It calls the primary or the nearest replica first, then the replica
+// that a rejection names, until the deadline. core/sharding/group-call.ts decides what follows each failure.
 import { hostRegionOf } from '../core/config/schema/regions.ts';
 import { regionDistanceKm } from '../core/load-balancing/selection/region-distance.ts';
 import type { AdaptiveTimeout, CallGate, Ticket } from '../core/overload/call-gate.ts';
@@ -56,7 +56,7 @@ export interface CallFailed {
   readonly type: 'failed';
   readonly maybeDone: boolean;
   readonly isShed?: boolean;
-  /** The group does not serve the keys: not yet, not now, or no longer. */
+  /** The group does not serve the keys because of resharding: not yet, not at the moment, or no longer. */
   readonly isMoved?: boolean | undefined;
   readonly detail: string;
 }
@@ -68,7 +68,7 @@ export interface RetryOptions<A> {
   readonly anyReplica?: boolean;
   /** True if backups may lack what the caller has just written. The primary is then called first all the same. */
   readonly prefersPrimary?: boolean;
-  /** How often the call has been routed again by the same map (core/sharding/rerouting.ts). */
+  /** How often the call has been rerouted under the same shard map (core/sharding/rerouting.ts). */
   readonly turn?: number;
   /** False if the call's duration is no measure of the latency to the replica. */
   readonly isTypical?: boolean;
@@ -123,8 +123,8 @@ export class RetryLoop {
   }
 
   /**
-   * Repeats `tryCall` until a replica replies, a failure is final, or the deadline has passed. `seeksSurvivor`: one
-   * replica may reply although the majority is lost.
+   * Repeats `tryCall` until a replica replies, a failure is final, or the deadline has passed. Set `seeksSurvivor` if a
+   * single replica may reply although the majority is lost.
    */
   async run<A extends Reply>(
     { gate, ticket }: Admission,

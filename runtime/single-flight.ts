@@ -6,7 +6,7 @@ import { sleep } from './waiting.ts';
 interface Execution<T> {
   readonly startedAt: number;
   isSettled: boolean;
-  /** null if the work is not over, or has failed. */
+  /** Null while the work is running, or if it has failed. */
   value: T | null;
 }
 
@@ -37,8 +37,8 @@ export class SingleFlight<T> {
   }
 
   /**
-   * Does the work, or waits for the request that does it. null if that takes too long. Rejects only for the request
-   * that does the work.
+   * Does the work, or waits for the request that does it. A waiter gets null if the work fails or takes too long.
+   * Rejects only for the request that does the work.
    */
   async run(key: string, work: () => Promise<T>): Promise<T | null> {
     const running = this.#current(key);

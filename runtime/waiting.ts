@@ -14,7 +14,7 @@ export function thenSync<T, U>(value: T | Promise<T>, next: (value: T) => U | Pr
   return value instanceof Promise ? value.then(next) : next(value);
 }
 
-/** null if `promise` has not settled after `limitMs`. Rejects as `promise` does. */
+/** Awaits `promise` with a timeout: returns null if it has not settled after `limitMs`. Rejects as `promise` does. */
 export async function within<T>(promise: Promise<T>, limitMs: number): Promise<T | null> {
   let stop = () => {};
   const limit = new Promise<null>((resolve) => {

@@ -7,7 +7,7 @@ const POLL_INTERVAL_MS = 1_000;
 /** A stalled download takes about 3 MB in workerd, so only this many get extra time to drain their socket buffers. */
 const OVERDUE_MAX = 64;
 
-/** This isolate's clients that have been silent for longer than their `idleMs`. */
+/** The number of this isolate's clients that have read nothing for longer than their `idleMs`. */
 let overdueClients = 0;
 
 /**
@@ -16,7 +16,9 @@ let overdueClients = 0;
  */
 export type IsBlockingOthers = () => boolean;
 
-/** One write at a time. Its methods reject with StreamStalled or the stream's own error. */
+/**
+ * Writes with a stall timeout, one write at a time. Its methods reject with StreamStalled or the stream's own error.
+ */
 export class ClientWriter {
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #idleMs: number;

@@ -15,7 +15,10 @@ export { KeyValue } from './kv/bindings/kv-namespace.ts';
 
 shareMemoryWith(REPLICA_SHARES);
 
-/** Adds the role of the Redis combiner, which runs the edge's code and so cannot be in durable-objects/. */
+/**
+ * Extends the purge coordinator's class to also host the Redis combiner, which batches commands on hot keys. The
+ * combiner runs the edge's code, so it cannot be in durable-objects/.
+ */
 export class PurgeCoordinator extends Coordinator {
   async combine(request: CombinerRequest): Promise<CombinerReply> {
     const { combine } = await import('./kv/redis/combiner.ts');
@@ -25,7 +28,7 @@ export class PurgeCoordinator extends Coordinator {
 
 export default {
   fetch: (request, env, context) => serve(request, edgeOf(env), context),
-  /** Connections to `--redis-port`; Cloudflare lets none in. */
+  /** Serves TCP connections to `--redis-port`. Only a self-hosted edge gets them; Cloudflare lets none in. */
   async connect(socket, env, context) {
     const { serveRedis } = await import('./kv/redis/serve-redis.ts');
     await serveRedis(socket, edgeOf(env), context);

@@ -1,5 +1,5 @@
-// What other Workers import from "roundel" (docs/library.md). Exports must stay, so there are few, and none shows how
-// the objects work inside.
+// The public API that other Workers import from "roundel" (docs/library.md). Exports can never be removed, so there are
+// few, and none exposes the internals of the Durable Objects.
 import type { DurableObject } from 'cloudflare:workers';
 import { SHIPPED_CONFIG } from '../core/config/shipped-config.ts';
 import * as product from './index.ts';
@@ -21,7 +21,8 @@ export function createEdge(): Edge {
 }
 
 /**
- * The same with additions. Call it while your main module loads: the objects run the same module, and need them too.
+ * Like `createEdge`, with a shipped configuration and custom reducers. Call it while your main module loads: the
+ * Durable Objects run the same module, and need them too.
  */
 export function createRoundel({ config, reducers = {} }: RoundelOptions = {}): Edge {
   if (config !== undefined) SHIPPED_CONFIG.set(config);

@@ -1,2 +1,3 @@
-// Replaces zod's translated messages in the bundle (wrangler.toml).
+// An empty module that replaces zod's translated error messages (an alias in wrangler.toml), to keep them out of the
+// bundle.
 export {};

@@ -1,4 +1,5 @@
-// Passes each request to the data plane or the control plane.
+// Dispatches each HTTP request of the Worker: to the control plane (admin API and dashboard), to the handlers of the
+// PURGE and BAN methods, or to the data plane (cache and load balancer).
 
 import { withDrainProbes } from '../runtime/drain.ts';
 import { withLingeringClose } from '../runtime/linger.ts';
@@ -10,12 +11,12 @@ import { handleHeartbeat, isHeartbeat } from './processes/heartbeat.ts';
 import { handlePeerPurge } from './processes/peer-purge.ts';
 
 export function serve(request: Request, edge: Edge, context: ExecutionContext): Response | Promise<Response> {
-  // Clients reach the data center nearest to them.
+  // Clients reach the data center nearest to them, so a client's region shows where this isolate runs.
   if (!edge.shards.caller.isLocated) edge.shards.caller.locate(clientRegion({ request }));
   if (isControlPlane(request.url, edge.env)) return control(request, edge, context);
   if (request.method === 'PURGE' || request.method === 'BAN') return purge(request, edge, context);
   const response = handleRequest(request, edge, context);
-  // Only a supervised process drains, and a hit in memory is no stream.
+  // Only a process under the supervisor is drained, and a synchronous response is a memory hit, which never streams.
   if (!(response instanceof Promise && edge.env.ROUNDEL_HEARTBEAT_KEY)) return response;
   return response.then((resolved) => withDrainProbes(resolved, request));
 }

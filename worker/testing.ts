@@ -1,4 +1,5 @@
-// What users import from "roundel/testing": helpers for their tests, which run in plain Node too.
+// The helpers that users import from "roundel/testing" for their own tests, which may run in plain Node. `checkReducer`
+// checks that a custom aggregate function does not depend on the order of the entries.
 import { seededRandom } from '../core/random.ts';
 import type { ReducedPair, Reducer } from './types/reducers.ts';
 

@@ -3,7 +3,7 @@ import { compileGlob, isListed, isPattern } from '../glob.ts';
 import { type Fields, fieldValue, linesByName } from '../http/fields.ts';
 
 export interface LoggedRequest {
-  /** Epoch ms: when its response began. */
+  /** When the response began, in epoch ms. */
   readonly endedAt: number;
   readonly durationMs: number;
   readonly requestId: string;

@@ -1,5 +1,5 @@
-// The body of an alert in each format. Messages quote names, URLs and responses of origins: those must stay text, and
-// mention nobody.
+// Builds the request body of an alert webhook in each format: JSON, Slack, Discord, Teams and PagerDuty. Messages quote
+// names, URLs and responses of origins, so they are escaped to prevent markup and @-mentions.
 import { type AlertFormat, formatOf, mayBeCustomFlow } from '../alert-formats.ts';
 import { hashKey } from '../sharding/key-hash.ts';
 import { plain, visible } from '../text/plain-text.ts';
@@ -52,7 +52,7 @@ const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => 
 
   pagerduty(alert, { routingKey, deployment }) {
     const { type, subject, what, severity, since, endedAt } = alert;
-    // With the deployment, so that staging does not resolve an incident of production.
+    // The source includes the deployment id, so that staging does not resolve an incident of production.
     const source = deployment === undefined ? 'roundel' : `roundel-${deployment}`;
     const event = { routing_key: routingKey, dedup_key: dedupKey(`${source}:${type}:${subject}`) };
     if (endedAt !== null) return { ...event, event_action: 'resolve' };

@@ -1,5 +1,6 @@
-// Tracks open incidents and decides which alerts go to which receiver, and when: one when an incident begins and one
-// when it ends, however much it flaps in between. The state is plain data, so that it can be persisted.
+// Turns events into incidents, and queues alerts for each receiver (a configured webhook): one when an incident begins
+// and one when it ends, however much it flaps in between. It schedules retries but sends nothing itself. The state is
+// plain data, so that the Telemetry object can persist it.
 
 import { formatOf } from '../alert-formats.ts';
 import type { Config } from '../config/schema/schema.ts';
@@ -29,7 +30,7 @@ export interface Alert {
   readonly times: number;
 }
 
-/** An alert that an edge has delivered instead of Telemetry. */
+/** An alert that an edge delivered itself, because the Telemetry object could not. */
 export interface Delivery {
   /** The receiver's `keyOf`. */
   readonly url: string;
@@ -63,7 +64,7 @@ export interface AlertState {
   /** The receivers must be reloaded from the configuration. */
   isOutdated: boolean;
   readonly open: OpenIncident[];
-  /** By `keyOf` the receiver. */
+  /** Unsent alerts, keyed by `keyOf(receiver)`. */
   readonly queues: Record<string, Queue>;
   sent: number;
   /** Alerts that will never be delivered. Earlier releases did not store it. */
@@ -81,14 +82,17 @@ export const newAlertState = (): AlertState => ({
 /** An incident that recurs within this time counts as the same incident. */
 const QUIET_MS = 60_000;
 const OPEN_MAX = 200;
-/** For all receivers together, since the state is one row. */
+/** The limit is for all receivers together, since the state is stored in one row. */
 const QUEUED_MAX = 1_000;
 /** Slack takes one message a second, Teams two. */
 const CHAT_GAP_MS = 1_000;
 const GIVE_UP_AFTER_MS = 3_600_000;
 const RETRY_MS = [5_000, 15_000, 60_000, 120_000, 300_000, 600_000];
 
-/** An edge and Telemetry may both announce a supervisor's event, so they derive the same id for it. */
+/**
+ * An edge and the Telemetry object may both announce an event of the self-hosted supervisor process, so they derive the
+ * same id for it. Null for other events.
+ */
 function sharedIdOf({ type, subject, since }: OpenIncident): string | null {
   return isHostEventType(type) ? `${type}:${subject}:${since}` : null;
 }
@@ -253,7 +257,10 @@ export class AlertTracker {
     Object.assign(queue, { failedAt: null, tries: 0, retryAt: isChat ? nowMs + CHAT_GAP_MS : 0 });
   }
 
-  /** Returns whether to report it: the first failure and the last, but not a receiver's request to slow down. */
+  /**
+   * Schedules a retry, or drops the alert after a permanent failure or an hour of failures. Callers report `first` and
+   * `given-up`; `again` is a repeated failure or a request to slow down.
+   */
   recordFailure(
     receiver: Receiver,
     alert: Alert,

@@ -1,5 +1,5 @@
-// Decides which alerts an edge sends itself, because the Telemetry object cannot. It announces only the beginning of an
-// incident: by its end, Telemetry works again.
+// Decides which alerts an edge sends to webhooks itself while the Telemetry object, which normally sends them, cannot.
+// It announces only the beginning of an incident: by its end, Telemetry works again.
 
 import type { HostEvent } from '../events/event.ts';
 import {
@@ -12,7 +12,10 @@ import {
 import { keyOf, type Receiver } from './receiver.ts';
 
 const DELIVERIES_MAX = 200;
-/** Longer than a webhook's timeout. The request that sends may be cancelled and never settle. */
+/**
+ * How long a claim blocks further sends to a receiver; longer than a webhook's timeout. Claims expire because the
+ * sending request may be cancelled and never settle.
+ */
 const CLAIM_MS = 15_000;
 
 export interface DueAlert {
@@ -24,10 +27,10 @@ export class FallbackAlerts {
   readonly #tracker = new AlertTracker(newAlertState());
   #newestAt = Number.NEGATIVE_INFINITY;
   #deliveries: readonly Delivery[] = [];
-  /** By receiver, while an alert is in flight. */
+  /** When the claim on each receiver expires. A receiver has an entry while an alert to it is in flight. */
   readonly #claimedUntil = new Map<string, number>();
 
-  /** Telemetry must not send these again. */
+  /** The alerts delivered from here, which Telemetry must not send again. */
   get deliveries(): readonly Delivery[] {
     return this.#deliveries;
   }
@@ -36,7 +39,10 @@ export class FallbackAlerts {
     return [...this.#claimedUntil.values()].some((until) => until > nowMs);
   }
 
-  /** `events`: oldest first, repeats included. The caller sends what this returns, and settles each. */
+  /**
+   * Records new events and claims the alerts that are due. `events` is oldest first and may repeat earlier ones. The
+   * caller must send each returned alert and then call `settle`.
+   */
   claim(events: readonly HostEvent[], receivers: readonly Receiver[], nowMs: number): DueAlert[] {
     const tracker = this.#tracker;
     tracker.setReceivers(receivers);
@@ -66,7 +72,10 @@ export class FallbackAlerts {
     this.#deliveries = [...this.#deliveries, { url: keyOf(receiver), id: alert.id }].slice(-DELIVERIES_MAX);
   }
 
-  /** Telemetry has stored the events and can send again, so the retries are its job. */
+  /**
+   * Drops all queued alerts. Called when Telemetry has stored the events and can send again, so the retries are its
+   * job.
+   */
   handOver(): void {
     this.#tracker.unqueue(() => true);
   }

@@ -1,4 +1,5 @@
-// A webhook that gets alerts.
+// A receiver is a webhook from the configuration's `alerts` list. This file defines its identity and resolves its
+// secret references.
 
 import type { SecretResolver } from '../config/schema/resolve-secret.ts';
 import type { Config } from '../config/schema/schema.ts';
@@ -16,11 +17,11 @@ export const receiversOf = (snapshot: {
 }): Receiver[] =>
   snapshot.config.alerts.map((receiver) => ({ ...receiver, deployment: snapshot.deployment }));
 
-/** Identifies a receiver. All PagerDuty services have the same URL. */
+/** Identifies a receiver. The routing key is included because all PagerDuty services have the same URL. */
 export const keyOf = ({ url, routingKey }: Receiver): string =>
   routingKey === undefined ? labelOf(url) : `${labelOf(url)} ${labelOf(routingKey)}`;
 
-/** With the values of its secrets, so it must never be stored. */
+/** A receiver with the values of its secrets filled in. It must never be stored. */
 export type ResolvedReceiver = Omit<Receiver, 'url' | 'routingKey' | 'headers'> & {
   readonly url: string;
   readonly routingKey?: string | undefined;

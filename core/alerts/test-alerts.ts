@@ -1,4 +1,4 @@
-// The alerts that `roundel alerts test` sends.
+// Builds the sample alerts that the command `roundel alerts test` sends, so that operators can check their webhooks.
 import { formatOf } from '../alert-formats.ts';
 import type { Alert } from './alert-tracker.ts';
 import type { Receiver } from './receiver.ts';

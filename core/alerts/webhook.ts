@@ -1,4 +1,5 @@
-// The request that delivers an alert, and what its response means. Both Telemetry and an edge send it.
+// Builds the HTTP request that delivers an alert to a webhook, and classifies the response as delivered, retryable or
+// permanently failed. Used by the Telemetry object, and by an edge that sends alerts in its place.
 import { formatOf } from '../alert-formats.ts';
 import { hexOf } from '../hex.ts';
 import { retryAfterMs } from '../http/retry-after.ts';

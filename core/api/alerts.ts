@@ -1,4 +1,4 @@
-// The response to a test of the alert webhooks.
+// Schema and types of the admin API's response to a test of the alert webhooks (receivers).
 import * as z from 'zod';
 import { ALERT_FORMATS } from '../alert-formats.ts';
 import type { Infer } from './common.ts';

@@ -1,4 +1,5 @@
-// Responses about restores and held backups.
+// Schemas and types of the admin API's responses about restores and held backups. A held backup is the last one from
+// before a shard reset; it is kept until it has been restored.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

@@ -1,4 +1,4 @@
-// Responses about the configuration: versions, changes and dry runs.
+// Schemas and types of the admin API's responses about the configuration: versions, changes and dry runs.
 import * as z from 'zod';
 import type { ConfigDocument } from '../config/schema/schema.ts';
 import { fieldErrors, type Infer, readableTime } from './common.ts';

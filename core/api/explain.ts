@@ -1,4 +1,5 @@
-// Responses with the edge's decisions: of a described request (`POST explain`), and of live ones.
+// Schemas and types of the admin API's responses that explain how the edge routes, caches and balances a request.
+// `Explained` is a dry run for a described request (`POST explain`); `Explanation` is the trace of a real one.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

@@ -1,4 +1,4 @@
-// A key with everything that is stored beside its value.
+// The admin API's view of one key-value entry (the value and its metadata), and the patch that edits it.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

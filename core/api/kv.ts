@@ -1,4 +1,4 @@
-// Responses of key-value batches and listings.
+// Schemas and types of the key-value API's responses to batches, and to listings of keys, namespaces and key groups.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

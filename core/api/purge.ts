@@ -1,4 +1,4 @@
-// Responses of a purge and of its dry run.
+// Schemas and types of the admin API's responses to a cache purge and to its dry run.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

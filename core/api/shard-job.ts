@@ -1,4 +1,5 @@
-// Responses about a resharding job: what it would cost, and its progress.
+// Schemas and types of the admin API's responses about a resharding job (a resize, restore or shard reset): its
+// estimated cost and its progress.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

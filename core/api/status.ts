@@ -1,4 +1,6 @@
-// Responses about the state of a deployment: status, health of backends, probes and shards.
+// Schemas and types of the admin API's responses about the state of a deployment: overall status, backend health,
+// on-demand probes and shards. A vantage is a region from which backends are probed; `pairs` in field names and values
+// means key-value entries.
 import * as z from 'zod';
 import { heldBackupSchema } from './backup.ts';
 import { type Infer, readableTime } from './common.ts';

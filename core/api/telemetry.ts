@@ -1,4 +1,5 @@
-// Responses from the Telemetry object: events, counters, and the most requested URLs and tags.
+// Schemas and types of the admin API's responses with data from the Telemetry object, which collects it from all
+// isolates: events, traffic statistics, and the most requested URLs and cache tags.
 import * as z from 'zod';
 import { type Infer, readableTime } from './common.ts';
 

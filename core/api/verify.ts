@@ -1,4 +1,4 @@
-// Responses of the endpoints that `roundel verify` uses.
+// Schemas and types of the admin API's responses for `roundel verify`, the command that tests a running deployment.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 

@@ -1,5 +1,6 @@
-// The names of scheduled backups, and which files may be deleted. A name contains the deployment's id, so deployments can
-// share a destination, and an empty one that was set up for a restore never deletes the backups of its predecessor.
+// Names the files of scheduled backups, and selects the old ones that retention may delete. A name contains the
+// deployment's id, so deployments can share a destination, and an empty one that was set up for a restore never deletes
+// the backups of its predecessor.
 
 /** The suffix of a file that is still being written to a backup folder. */
 export const PARTIAL = '.partial';

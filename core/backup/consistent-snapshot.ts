@@ -1,10 +1,11 @@
-// A point-in-time export of several shards. It scans one shard after the other, and keeps following the logs of those
-// that it has scanned. At the end it polls all of them in rounds. If a round finds every feed complete, and the next one
-// finds no change and no open transaction, the file is the state of all shards at the moment between the two.
+// A point-in-time export of several shards, produced in parts (one per request). It scans one shard after the other,
+// and keeps following the change feeds of those that it has scanned. At the end it polls all of them in rounds. If a
+// round finds every feed complete, and the next one finds no change and no open transaction, the file is the state of
+// all shards at the moment between the two (the "instant").
 //
 // That alone makes the file consistent. The primaries pause writes only so that such a round occurs. All rounds run
-// within one part, so writers never wait for whoever downloads the file. The values that the feeds have deferred follow
-// in further parts, as they were in the last round.
+// within one part, so writers never wait for whoever downloads the file. Large values that the feeds have deferred
+// (deferral.ts) follow in further parts, as they were in the last round.
 import { deferredCost, type FeedCursor } from '../replication/reads/feed.ts';
 import {
   DEFERRED_CAPACITY,
@@ -41,7 +42,10 @@ import {
 } from './export-parts.ts';
 import type { ShardLines } from './shard-lines.ts';
 
-/** A separate kind, because earlier releases would mistake such a cursor for one of theirs. */
+/**
+ * Snapshot cursors have their own kind, because earlier releases would mistake them for cursors of a shard-by-shard
+ * export.
+ */
 const CURSOR_KIND = 2;
 /** Marks a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 4;
@@ -78,7 +82,7 @@ interface Progress {
   readonly restarts: number;
   readonly stalled: number;
   readonly attempts: number;
-  /** The stalled parts that met a rewritten value. */
+  /** How many of the stalled parts met a large value that was rewritten while being sent. */
   readonly rewrites?: number;
   /** The last group whose feed was not complete. */
   readonly lagging?: number;
@@ -237,7 +241,7 @@ class PartBuilder<Group extends ExportedGroup> {
     if (received.type === 'shard-unavailable') return received;
     const lines = received.lines[0] as ShardLines;
     this.#add(lines, index);
-    // A replica of an earlier release is current without the deferred keys.
+    // A replica of an earlier release reports `isCurrent` without having sent the deferred values.
     const isIgnored = lines.isCurrent && hasDeferred(lines.cursor);
     if (isIgnored || lines.starts > 0 || lines.cursor.shows !== before.shows) {
       this.instant = undefined;

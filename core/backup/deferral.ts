@@ -1,5 +1,6 @@
-// A large value that changes faster than it can be downloaded would be sent again for ever. So the feed only records its
-// key in the cursor, and the export sends one version at its end (held-rows.ts). This is the caller's side of that.
+// Lets an export postpone large values that change faster than they can be downloaded, and would otherwise be sent
+// again for ever. The shard's change feed only records such a key in its cursor, and one version is sent at the end of
+// the export. This file is the exporter's side; held-rows.ts is the replica's.
 import type { FeedCursor } from '../replication/reads/feed.ts';
 import { addressOf } from './export-lines.ts';
 
@@ -16,9 +17,11 @@ export interface Deferral {
 /** A cursor as it is sent to a replica. Earlier releases ignore the deferral, and return it with the cursor. */
 export type RequestedCursor = FeedCursor & { readonly deferral?: Deferral };
 
-/** For all shards together, since the export's cursor must fit into a URL. */
+/**
+ * The capacity for deferred keys of all shards together. It is small because the export's cursor must fit into a URL.
+ */
 export const DEFERRED_CAPACITY = 4_096;
-/** Parts that were lost to rewritten values since a scan last moved. */
+/** An export fails after this many parts that were lost to rewritten values without the scan advancing. */
 export const REWRITES_MAX = 16;
 
 export const withDeferral = (feed: FeedCursor | null, deferral: Deferral): RequestedCursor | null =>

@@ -1,4 +1,5 @@
-// The lines of an export file (docs/backup.md), each one JSON object, and how the items of a shard's feed become lines.
+// The format of an export (backup) file, one JSON object per line (docs/backup.md). Defines the lines, converts the
+// items of a shard's change feed to them, and validates entries that are read back.
 import type { FeedItem } from '../replication/reads/feed.ts';
 import type { Row } from '../replication/state/store.ts';
 import { kvScopeOf, NAMESPACE, nameOf, splitKvScope } from '../sharding/entry-key.ts';
@@ -6,13 +7,13 @@ import { base64Of, valueText } from '../value-text.ts';
 
 export const EXPORT_FORMAT = 1;
 
-/** The survivor of a lost majority can be exported only with `any`. */
+/** A shard that has lost its majority can be exported only with `any`. */
 export type ExportConsistency = 'linearizable' | 'any';
 
 export interface ExportHeader {
   readonly roundel: typeof EXPORT_FORMAT;
   readonly startedAt: number;
-  /** The id of the source. Files of version 0.2.0 lack it. */
+  /** The id of the exported deployment. Files of version 0.2.0 lack it. */
   readonly deployment?: string | undefined;
   readonly consistency: ExportConsistency;
   readonly shards: readonly number[];
@@ -39,7 +40,7 @@ export interface EntryFields extends EntryAddress {
   /** Content type, Workers KV metadata and Redis type. */
   readonly meta: object;
   readonly tags?: readonly string[];
-  /** By the wall clock. */
+  /** Wall-clock time in epoch ms. */
   readonly expiresAt?: number;
   readonly hold?: true;
 }

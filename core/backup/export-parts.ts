@@ -37,11 +37,11 @@ export interface ExportFailure {
   readonly detail: string;
 }
 
-/** A part that lacks only its checksum. */
+/** A part that lacks only its checksum, which the caller computes. */
 export interface DraftPart {
   readonly type: 'draft';
   readonly hashed: Uint8Array;
-  /** Takes the SHA-256 of `hashed`. */
+  /** Returns the finished part, given the SHA-256 of `hashed`. */
   sealed(digest: ArrayBuffer): ExportPart;
 }
 
@@ -77,16 +77,16 @@ interface Progress {
     readonly pairs: number;
     readonly starts: number;
     readonly stalled: number;
-    /** Those among them that met a rewritten value. */
+    /** How many of the stalled parts met a large value that was rewritten while being sent. */
     readonly rewrites?: number;
   };
 }
 
 const NOT_STARTED: Progress['next'] = { feed: null, pairs: 0, starts: 0, stalled: 0 };
-/** Of a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
+/** Marks a cursor with deferred keys. Earlier releases must reject it, since they would leave those keys out. */
 const DEFERRING_KIND = 3;
 export const STARTS_MAX = 4;
-/** High enough for as many changes as fill a shard. */
+/** An export fails after this many parts without scan progress. That allows for as many changes as fill a shard. */
 export const STALLED_PARTS_MAX = 1_000;
 
 export function firstDraft(
@@ -135,7 +135,7 @@ export function nextLines<Group extends ExportedGroup>(
     const entries = lines.starts > 0 ? lines.pairs : next.pairs + lines.pairs;
     const total = done.pairs + entries;
     const feed = withoutDeferral(lines.cursor);
-    // A replica of an earlier release is current without the deferred keys.
+    // A replica of an earlier release reports `isCurrent` without having sent the deferred values.
     if (lines.isCurrent && !hasDeferred(feed)) {
       const after = { groups: done.groups + 1, pairs: total, fence: Math.max(done.fence, lines.fence) };
       if (after.groups < groups.length) {

@@ -1,5 +1,6 @@
-// The last step of an export: the values that its feed has deferred, as they were at one op. A replica holds those
-// versions in memory while writes go on. A replica that lacks them follows the log again, so losing them costs only time.
+// The replica's side of an export's last step: sending the large, often rewritten values that the export has postponed
+// (deferral.ts), all as of one op (log index). The replica holds those versions in memory while writes go on. A replica
+// that lacks them follows the log again, so losing them costs only time.
 import type { FeedBudget, FeedCursor, FeedItem, FeedPage } from '../replication/reads/feed.ts';
 import { markChunksInUse } from '../replication/state/body-chunks.ts';
 import { readTime } from '../replication/state/group-time.ts';
@@ -16,7 +17,10 @@ type HeldRows = ReadonlyMap<string, Row | null>;
 
 const idOf = ({ at }: FeedCursor): string => `${at.view} ${at.op}`;
 
-/** Call it in the turn of a page that is current, with that page's cursor. O(deferred keys). */
+/**
+ * Keeps the current version of each deferred key. Call it synchronously after building a page that is current, with
+ * that page's cursor. O(deferred keys).
+ */
 export function holdRows(step: Step, cursor: FeedCursor): void {
   const { state, store, nowMs } = step;
   const rows = new Map(state.heldRows.get(idOf(cursor)));
@@ -64,7 +68,10 @@ export function heldPage(step: Step, from: FeedCursor, budget: FeedBudget): Feed
   return { items, cursor: { ...from, value, deferred }, isCurrent: value === null && deferred.length === 0 };
 }
 
-/** Makes the snapshot the last to be dropped, and keeps the sweep away from its chunks. */
+/**
+ * Marks the held rows as most recently used, protects their chunks from garbage collection, and evicts older sets
+ * beyond the limits.
+ */
 function retain(step: Step, id: string, rows: HeldRows): void {
   const { heldRows } = step.state;
   heldRows.delete(id);
@@ -83,7 +90,7 @@ const hashesOf = (row: Row | null): readonly string[] =>
 const inlineBytesOf = (rows: HeldRows): number =>
   [...rows.values()].reduce((sum, row) => sum + (row?.value.body.type === 'inline' ? row.bytes : 0), 0);
 
-/** A stored body may be readable only in this turn. */
+/** Copies an inline body, because the stored one may be readable only until the next await. */
 function detached(row: Row): Row {
   const { meta, body } = row.value;
   if (body.type !== 'inline') return row;

@@ -15,7 +15,7 @@ import type { ExportedWrite } from './export-lines.ts';
 /** The clocks of the client and the edge may differ. */
 const CLOCK_SKEW_SECONDS = 86_400;
 
-/** Null if the write may be imported into the namespace. */
+/** Returns why the write may not be imported into the namespace, or null if it may. */
 export function importProblem(write: ExportedWrite, namespace: string, nowMs: number): string | null {
   if ('gone' in write || write.group !== undefined || write.tags !== undefined || write.hold) {
     return 'an import has no "gone", "group", "tags" or "hold"';

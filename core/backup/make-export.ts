@@ -1,5 +1,6 @@
-// Produces the parts of an export. Several shards are exported as one consistent snapshot, unless the export must work
-// without majorities.
+// The entry point for producing an export (backup file), part by part. Several shards are exported as one consistent
+// snapshot (consistent-snapshot.ts). A single shard, or an export that must work without a majority of replicas, is
+// exported shard by shard (export-parts.ts).
 
 import { firstSnapshotPart, isSnapshotCursor, nextSnapshotPart } from './consistent-snapshot.ts';
 import { type ExportSteps, fetchLines, type ShardUnavailable } from './export-calls.ts';

@@ -1,5 +1,6 @@
-// Whether the keys of an export fit into a deployment's shards. A shard accepts any key with a TTL and evicts others for it,
-// so a restore cannot rely on its writes failing.
+// Checks, for a restore, whether the keys of an export fit into the deployment's shards, and if not, how many shards
+// they need. A shard accepts any key with a TTL and evicts others for it, so a restore cannot rely on its writes
+// failing.
 import type { RestoreTarget } from '../api/backup.ts';
 import { NEAR_CAPACITY_RATIO } from '../replication/state/limits.ts';
 import { rowBytes } from '../replication/state/sizes.ts';
@@ -8,12 +9,12 @@ import { kvEntryKey, kvScope } from '../sharding/entry-key.ts';
 import { SLOT_COUNT, slotOfKey } from '../sharding/slot-map.ts';
 import type { EntryFields } from './export-lines.ts';
 
-/** The most that the configuration accepts. */
+/** The highest shard count that the configuration accepts. */
 const SHARDS_MAX = 256;
-/** For the marker of an unfinished restore. */
+/** Space reserved for the marker of an unfinished restore. */
 const RESERVED_BYTES = 1024;
 
-/** Adds up keys by slot, as a shard counts them. */
+/** Sums the sizes of entries by hash slot, as a shard counts them. */
 export class SlotBytes {
   readonly bytes: number[] = Array.from({ length: SLOT_COUNT }, () => 0);
 
@@ -33,7 +34,10 @@ export interface Overflow {
   readonly count: number | null;
 }
 
-/** Null if the keys fit, also after a resize that is in progress. `keptBytes`: by shard, the data that stays. */
+/**
+ * Returns null if the keys fit, also after a resize that is in progress. `added` is in bytes per slot; `keptBytes` is
+ * the existing data that stays, per shard.
+ */
 export function overflowOf(
   added: readonly number[],
   { slots, nextSlots, shardBytesMax }: Pick<RestoreTarget, 'slots' | 'nextSlots' | 'shardBytesMax'>,

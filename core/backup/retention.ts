@@ -1,6 +1,7 @@
-// Which backups are held: exempt from retention, because a shard reset has lost data that only they have. The Directory
-// stores this state in the transaction of the reset, so a hold outlasts the backup driver's storage. Revisions order the
-// backups, resets and restores, because a clock may have been wrong.
+// Tracks which backup files are held (exempt from deletion) because a shard reset has lost data that only they have.
+// The Directory, the singleton object that stores the shard map, saves this state in the transaction of the reset, so a
+// hold outlasts the backup driver's storage. Revisions order the backups, resets and restores, because a clock may have
+// been wrong.
 import type { HeldBackup } from '../api/backup.ts';
 import { isStartedAt } from './backup-files.ts';
 
@@ -22,7 +23,7 @@ export interface ShardReset {
 
 interface Hold extends ShardReset {
   readonly revision: number;
-  /** Null if no backup is known. One that was being written may still complete. */
+  /** The held backup file, or null if none is known. One that was being written may still complete. */
   readonly file: string | null;
   /** The revision of the restore that recovered the data. The file is kept until a later backup contains that data. */
   readonly restoredIn: number | null;

@@ -1,5 +1,6 @@
-// Decides what the driver of scheduled backups does next, and what follows from the result. The state is plain data that
-// is stored after every step, so a backup continues wherever hibernation or a restart has left it.
+// The state machine of scheduled backups: decides the driver's next step (begin, read, write, complete, prune or wait),
+// and updates the state with its result. The state is plain data that is stored after every step, so a backup continues
+// wherever hibernation or a restart has left it.
 import type { BackupStatus } from '../api/status.ts';
 import type { NewEvent } from '../events/event.ts';
 import type { CompletedBackup } from './retention.ts';
@@ -102,7 +103,7 @@ export function updateSchedule(before: Schedule, context: ScheduleContext): Sche
   if (Math.max(schedule.since, schedule.last?.startedAt ?? 0) > nowMs + everyMs) {
     schedule = { ...schedule, since: nowMs, last: null, notBefore: 0 };
   }
-  // The operator may have removed the cause.
+  // The configuration or destination has changed, which may have removed the cause, so retry at once.
   const setup = setupOf(context);
   if (schedule.failure !== null && schedule.failure.setup !== setup) {
     schedule = { ...schedule, notBefore: 0, failure: { ...schedule.failure, setup } };
@@ -186,7 +187,10 @@ export const afterShardReplaced = (schedule: Schedule): ScheduleUpdate => ({
   schedule: { ...schedule, run: null, tries: 0 },
 });
 
-/** `isFinal`: repeating the step cannot help. An attempt that has failed is abandoned, and a later one starts over. */
+/**
+ * Records a failed step. It is retried after a pause, unless `isFinal` or the retries are used up: then the attempt is
+ * abandoned, and a later one starts over.
+ */
 export function afterFailure(
   schedule: Schedule,
   context: ScheduleContext,
@@ -207,7 +211,7 @@ export function afterFailure(
   };
 }
 
-/** `backup` is not in the configuration. The files stay. */
+/** Resets the schedule because `backup` is not in the configuration. The files stay. */
 export function afterStop({ everyMs, last, lastRun }: Schedule, nowMs: number): ScheduleUpdate {
   return {
     schedule: { ...NO_SCHEDULE, last, lastRun },

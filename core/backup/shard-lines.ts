@@ -1,5 +1,5 @@
-// Converts a range of one shard's change feed to export lines. A replica collects them in short turns, so that writes
-// hardly wait.
+// The replica's side of an export: converts a range of the shard's change feed to lines of the export file. The lines
+// are collected in turns (short synchronous slices of work), so that writes hardly wait.
 
 import { type FeedBudget, type FeedCursor, type FeedPage, feedPage } from '../replication/reads/feed.ts';
 import { isWithinBound } from '../replication/reads/freshness.ts';
@@ -21,7 +21,7 @@ export interface ShardLines {
   readonly type: 'lines';
   readonly bytes: Uint8Array;
   readonly cursor: FeedCursor;
-  /** The lines up to here are the shard's state at one instant, but for the cursor's deferred keys. */
+  /** True if the lines up to here are the shard's state at one instant, except for the cursor's deferred keys. */
   readonly isCurrent: boolean;
   /** How often the feed started within these lines. */
   readonly starts: number;
@@ -33,16 +33,19 @@ export interface ShardLines {
   readonly isRestoring?: boolean;
   /** A transaction may have been committed whose writes are not in these lines. */
   readonly hasIntents?: boolean;
-  /** A large value that was replaced before it was sent or deferred. */
+  /** The key of a large value that was replaced before it was sent or deferred. */
   readonly rewritten?: string | undefined;
 }
 
 export interface LinesBudget {
   readonly turn: FeedBudget;
-  /** After a turn that did not reach the end of the log: more than a busy group writes between two turns. */
+  /**
+   * The budget after a turn that did not reach the end of the log. It is more than a busy group writes between two
+   * turns.
+   */
   readonly catchUp: FeedBudget;
   readonly turns: number;
-  /** Exceeded by one turn at most. */
+  /** The limit on the collected text, which the last turn may exceed. */
   readonly characters: number;
 }
 
@@ -133,7 +136,7 @@ export class ShardLinesCollector {
     };
   }
 
-  /** Adds nothing if it throws. */
+  /** Appends the next page of the feed to the text. Changes nothing if it throws. */
   #addPage(state: ReplicaState, store: ReplicaStore, nowMs: number): FeedPage | null {
     const budget = this.#hasFailed ? ONE_ROW : this.#budget[this.#lags ? 'catchUp' : 'turn'];
     const page = this.#nextPage(beginStep(this.#stateToExport(state, store, nowMs), store, nowMs), budget);

@@ -1,5 +1,5 @@
-// Many writes in one request body: a line of JSON that lists them, then their values as they are. So a value of 25 MiB
-// costs the Worker no more memory than its size.
+// The wire format in which a restore or import sends many writes in one request body: a line of JSON that lists them,
+// then their raw values. So a value of 25 MiB costs the Worker no more memory than its size.
 import { concat } from '../concat.ts';
 import { type ExportedWrite, entryProblem } from './export-lines.ts';
 

@@ -1,4 +1,5 @@
-// Requests that bypass the cache: they are not served from it, and their responses are not stored.
+// Decides which requests bypass the cache: they are not served from it, and their responses are not stored. Also
+// declares the view of a request that the cache rules work with.
 
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
@@ -6,7 +7,10 @@ import type { Credentials } from './request-credentials.ts';
 
 export interface CacheableRequest {
   readonly method: string;
-  /** As the origin gets them (core/http/forwarding/forward-fields), because Vary refers to what the origin saw. */
+  /**
+   * The headers as the origin gets them (core/http/forwarding/forward-fields), because Vary refers to what the origin
+   * saw.
+   */
   readonly fields: Fields;
   /**
    * True for a body without Content-Length. Transfer-Encoding is not an end-to-end header, so `fields` does not show
@@ -15,7 +19,10 @@ export interface CacheableRequest {
   readonly hasBody?: boolean;
   /** Defaults to the credentials that the header names in `fields` indicate. */
   readonly credentials?: Credentials | undefined;
-  /** The cache key drops or reorders parameters of the URL. Default false. */
+  /**
+   * True if the cache key drops or reorders query parameters of this URL, so that other URLs share its key. Default
+   * false.
+   */
   readonly isAlias?: boolean | undefined;
 }
 

@@ -32,7 +32,7 @@ export interface KeyedUrl {
   readonly key: string;
   /** The URL without ignored parameters, if it is not in its usual spelling; otherwise null. */
   readonly spelling: string | null;
-  /** The key drops or reorders parameters of this URL. */
+  /** True if the key drops or reorders query parameters of this URL, so that other URLs share the key. */
   readonly isAlias: boolean;
 }
 

@@ -1,5 +1,7 @@
-// Keeps the responses of fallback pools apart. Each is a variant with a key part that names its pool, so only a request
-// that would be sent to that pool finds it, and it never replaces a response of the route's own pool.
+// Keeps cached responses of fallback pools (which serve a route while its own pool is down) from outliving the outage.
+// Each is stored as a variant with a cache key part that names its pool, so only a request that would be sent to that
+// pool finds it, and it never replaces a response of the route's own pool. Headers that would make clients keep it are
+// changed too.
 
 import type { SelectingFields } from '../http/caching/vary.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';

@@ -12,8 +12,9 @@ export function isLegacy(stored: StoredResponse): boolean {
 }
 
 /**
- * The legacy response under the key parts of this request; null if it is another request's or may be unsafe. It is never
- * served stale, because those releases kept personal responses that were never fresh, and pages that the origin had withdrawn.
+ * Returns the legacy response with this request's cache key parts, or null if it is another request's or may be unsafe.
+ * It is never served stale, because those releases kept personal responses that were never fresh, and pages that the
+ * origin had withdrawn.
  */
 export function upgradeLegacy(
   stored: StoredResponse,

@@ -1,20 +1,23 @@
-// A route's caching settings. The fields have the same names as in the configuration.
+// The type of a route's caching settings (TTLs, stale serving, cookies), which the cache rules take as input. The
+// properties have the same names as in the configuration.
 
 export interface CachePolicy {
   /** RFC 9111 §4.2.2: estimate the lifetime of responses that may be stored and state none. */
   readonly heuristics: boolean;
   /** Lifetime of responses that state none and have a status that is cacheable by default; 0 = none. */
   readonly defaultTtlSeconds: number;
-  /** The same by status ("404"), for any status. Takes precedence over `defaultTtlSeconds`. */
+  /**
+   * Lifetime by status ("404") of responses that state none, for any status. Takes precedence over `defaultTtlSeconds`.
+   */
   readonly statusTtlSeconds: Readonly<Record<string, number>>;
   /** Bounds on a TTL, counted from the response's arrival (ttl-bounds.ts). undefined = none. */
   readonly minTtlSeconds?: number | undefined;
   readonly maxTtlSeconds?: number | undefined;
   /** The route's TTLs apply to requests with any cookies, too. Default false. */
   readonly shareWithCookies?: boolean | undefined;
-  /** The same for requests with credentials (request-credentials.ts). Default false. */
+  /** The route's TTLs apply to requests with credentials (request-credentials.ts), too. Default false. */
   readonly shareWithCredentials?: boolean | undefined;
-  /** RFC 5861 §3 and §4, for responses that do not state it. */
+  /** The windows for serving stale responses (RFC 5861 §3 and §4), for responses that do not state their own. */
   readonly staleWhileRevalidateSeconds: number;
   /** undefined = a day, but 0 for responses with s-maxage. */
   readonly staleIfErrorSeconds?: number | undefined;

@@ -1,4 +1,5 @@
-// Decides whether the cookies of a request can make a stored response personal.
+// Decides whether the cookies of a request can make a cached response personal, which they can unless the cache key or
+// Vary covers them all. Also removes the cookies that the key does not cover.
 import { compileGlob } from '../glob.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';

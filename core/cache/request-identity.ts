@@ -1,4 +1,5 @@
-// What a request reveals to the origin about its client, and whether that can make the response personal.
+// Describes the cookies and credentials that a request shows to the origin, so that the cache can tell whether the
+// response may be personal. Also removes them from a request, for an anonymous refresh.
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
 import { hashKey } from '../sharding/key-hash.ts';
@@ -13,7 +14,7 @@ import {
 } from './request-credentials.ts';
 
 export interface IdentifiedRequest {
-  /** As the origin gets them. */
+  /** The headers as the origin gets them. */
   readonly fields: Fields;
   /** Default: those that the names in `fields` show. */
   readonly credentials?: Credentials | undefined;

@@ -1,5 +1,6 @@
-// A stored response belongs to the route and the pool that fetched it. Both are key parts, so a request that takes another
-// route, or would be sent to another pool, never finds it.
+// Keeps the cached responses of different routes and backend pools apart. The route and the pool that fetched a
+// response are both parts of its cache key, so a request that takes another route, or would be sent to another pool,
+// never finds it.
 import type { SelectingFields } from '../http/caching/vary.ts';
 import { fallbackOf } from './fallback.ts';
 

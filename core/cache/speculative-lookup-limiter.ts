@@ -1,5 +1,6 @@
-// Limits the speculative lookups that an isolate makes before it knows whether its configuration is current. They
-// precede rate limits and password checks and are not coalesced, so only one per key and a few in total are allowed.
+// Limits speculative lookups: cache lookups that an isolate sends to a shard while it is still checking that its
+// configuration is current, to save a round trip. They precede rate limits and password checks and are not coalesced,
+// so only one per key and a few in total are allowed each second.
 
 /** Shorter than the time from one wait for the configuration to the next. */
 const WINDOW_MS = 1_000;

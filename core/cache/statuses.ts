@@ -1,4 +1,4 @@
-// Status codes by their caching rules.
+// Sets of HTTP status codes, for deciding whether a response may be cached.
 
 /** RFC 9110 §15.1 without 206: may be stored even if the response states no lifetime. */
 export const HEURISTICALLY_CACHEABLE: ReadonlySet<number> = new Set([

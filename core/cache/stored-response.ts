@@ -1,5 +1,5 @@
-// What is stored of a response besides its body: its headers, and the times and permissions that follow from them.
-// They are computed once, so that a lookup only compares (RFC 9111 §4.2).
+// The metadata of a cached response, and its serialized form in a shard: its headers, and the times and permissions
+// that follow from them. These are computed once, so that a lookup only compares (RFC 9111 §4.2).
 
 import type { ContentRange } from '../http/caching/ranges.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
@@ -8,8 +8,8 @@ import type { Fields } from '../http/fields.ts';
 export interface StoredResponse {
   readonly status: number;
   /**
-   * End-to-end headers, with Date, without Age and without those that may not be stored (RFC 9111 §3.1). For a part,
-   * also without those about its length.
+   * End-to-end headers, with Date, without Age and without those that may not be stored (RFC 9111 §3.1). For a partial
+   * response (206), also without those about its length.
    */
   readonly fields: Fields;
   /** The bytes of the representation that the body contains (RFC 9111 §3.3); null = all. */

@@ -25,7 +25,7 @@ export interface TtlBoundsInput {
   readonly receivedAt: number;
 }
 
-/** Epoch ms. */
+/** Returns the time until which the response is fresh once the bounds are applied, in epoch ms. */
 export function boundedFreshUntil(input: TtlBoundsInput, policy: CachePolicy): number {
   const { lifetime, bornAt, receivedAt } = input;
   const { minTtlSeconds = 0, maxTtlSeconds = Infinity } = policy;

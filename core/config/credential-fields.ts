@@ -1,4 +1,5 @@
-// The fields of a configuration that take a secret reference, and which of their secrets cannot be used.
+// Lists the fields of a configuration that may hold a secret reference (`{"secret": "NAME"}`), and finds the references
+// that cannot be resolved from the Worker's bindings.
 import { isSecretReference, type TextOrSecret } from '../secret-reference.ts';
 import type { Path } from './schema/refuse.ts';
 import { resolveSecret, type SecretKind } from './schema/resolve-secret.ts';

@@ -1,5 +1,5 @@
-// All ways to change the configuration, as data. The Directory applies an edit to the current document, validates the
-// result and stores it as a new version, in one step.
+// Describes every kind of configuration change as data, and applies one to a document. The Directory (the singleton
+// object that stores the configuration) then validates the result and stores it as a new version, in the same step.
 
 import { mergePatch } from './merge-patch.ts';
 import type { FieldError } from './schema/field-error.ts';
@@ -9,7 +9,7 @@ import type { BackendState, ConfigDocument } from './schema/schema.ts';
 
 export type ConfigEdit =
   | { readonly type: 'replace'; readonly document: unknown }
-  /** RFC 7396. */
+  /** A JSON Merge Patch (RFC 7396). */
   | { readonly type: 'merge'; readonly patch: unknown }
   | { readonly type: 'putPool'; readonly pool: string; readonly value: unknown }
   | { readonly type: 'mergePool'; readonly pool: string; readonly patch: unknown }
@@ -31,7 +31,7 @@ export type ConfigEdit =
   | { readonly type: 'rollback'; readonly version: number };
 
 export type EditedDocument =
-  /** Not validated yet. */
+  /** The edited document has not been validated yet. */
   | { readonly type: 'edited'; readonly document: unknown }
   | { readonly type: 'not-found'; readonly what: string }
   | { readonly type: 'invalid'; readonly errors: readonly FieldError[] };

@@ -1,5 +1,5 @@
-// The Durable Objects that have a name, and the region in which they are created. An object stays where the hint of
-// its first caller put it, so all callers must give the same hint.
+// Returns stubs for the Durable Objects that are addressed by name: the singletons and the health monitors. An object
+// stays in the region that its first caller's location hint chose, so all callers must give the same hint.
 import { VANTAGE_DEFAULT } from './schema/health-checks.ts';
 import { REGIONS, type Region } from './schema/regions.ts';
 
@@ -20,7 +20,10 @@ export function singleObject<Rpc>(namespace: Namespace, name: SingleObject, home
   return namespace.get(namespace.idFromName(name), { locationHint: home }) as Rpc;
 }
 
-/** A pool has a monitor in each of its vantage regions. A pool without vantages has one, near its first caller. */
+/**
+ * Returns the stub of a pool's health monitor in one vantage (a region from which backends are probed). A pool without
+ * vantages has one monitor, near its first caller.
+ */
 export function healthMonitor<Rpc>(namespace: Namespace, pool: string, vantage: string): Rpc {
   const options = vantage === VANTAGE_DEFAULT ? {} : { locationHint: vantage };
   return namespace.get(namespace.idFromName(`${pool}/${vantage}`), options) as Rpc;

@@ -1,4 +1,5 @@
-// Shows, before a change is made, how it would distribute the keys of each pool.
+// Previews, for a dry run, how a configuration change would redistribute load-balancing hash keys among the backends of
+// each pool.
 import type { Config, Pool } from './schema/schema.ts';
 
 export interface PoolPreview {

@@ -14,7 +14,8 @@ export function configForProcess(config: Config, share: ProcessShare): Config {
   return {
     ...config,
     pools: Object.fromEntries(pools),
-    // A client may have connections to several processes, so its requests cannot be divided.
+    // A client may have connections to several processes, so a rate limit cannot be divided and is counted globally
+    // instead.
     routes: config.routes.map((route) =>
       route.rateLimit === undefined
         ? route

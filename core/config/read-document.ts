@@ -12,7 +12,7 @@ const ERRORS_MAX = 100;
 
 export type ReadDocument =
   | { readonly type: 'document'; readonly value: unknown }
-  /** Continues a sentence about the document: "is empty". */
+  /** `why` continues a sentence about the document, such as "is empty". */
   | { readonly type: 'unreadable'; readonly why: string }
   | { readonly type: 'invalid'; readonly errors: readonly FieldError[] };
 
@@ -119,7 +119,8 @@ function syntaxErrorMessage(code: number, found: string): string {
   const inString = IN_STRINGS[code];
   if (inString) return inString;
   const shown = found.length > 40 ? `${found.slice(0, 40)}…` : found;
-  // Escaped: one such character would make V8 store the whole bundle with two bytes for each.
+  // The quotes are written as escapes: one literal non-Latin-1 character would make V8 store the whole bundle with two
+  // bytes per character.
   if (/[\u201c\u201d\u201e\u2018\u2019']/.test(found)) return `${shown} needs straight double quotes`;
   if (found.includes('\u00a0')) return 'there is a non-breaking space here: use a normal one';
   const expected = EXPECTED[code];

@@ -4,7 +4,9 @@ import { getOwn, isJsonObject, type JsonObject } from './schema/json.ts';
 import type { Path } from './schema/refuse.ts';
 import { formsOf, type JsonSchema, routeJsonSchema } from './schema/route-json-schema.ts';
 
-/** A route's own field, and the defaults that would be invalid beside it. */
+/**
+ * For each field that a route may set itself, the defaults that it then does not inherit, because they would conflict.
+ */
 const EXCLUDED_BY = { respond: ['pool', 'split', 'mirror'], pool: ['respond'], split: ['respond'] };
 
 /**

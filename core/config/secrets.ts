@@ -1,4 +1,6 @@
-// The fields of a configuration that may hold secrets, and their redaction for callers other than the admin.
+// Redacts the fields of a configuration that may hold credentials as plain text, for API callers other than the admin,
+// and rejects writes that contain the redaction marker. References to the Worker's secrets are handled in
+// credential-fields.ts.
 import { type FieldError, formatPath } from './schema/field-error.ts';
 import { isJsonObject } from './schema/json.ts';
 import type { ConfigDocument } from './schema/schema.ts';
@@ -56,7 +58,7 @@ const REDACTORS = Object.entries(SECRET_FIELDS).flatMap(([field, redact]) =>
   ),
 );
 
-/** A copy with the same structure. O(size). */
+/** Returns a copy with the same structure, in which the secret values are replaced. O(size). */
 export function redactConfig(document: ConfigDocument): ConfigDocument {
   let redacted: unknown = document;
   for (const [field, redact] of REDACTORS) redacted = mapField(redacted, field, redact);

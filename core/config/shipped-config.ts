@@ -1,5 +1,6 @@
-// The configuration that ships with the Worker's code. The main module sets it while it loads, and the Directory, which
-// runs the same module, applies it.
+// Holds a configuration that is bundled with the Worker's code, as opposed to one sent through the admin API. The main
+// module sets it while it loads, and the Directory (the singleton object that stores the configuration), which runs the
+// same module, applies it.
 import { hashKey } from '../sharding/key-hash.ts';
 import { isJsonObject } from './schema/json.ts';
 
@@ -22,7 +23,10 @@ export class ShippedConfig {
     return this.#text === null ? undefined : JSON.parse(this.#text);
   }
 
-  /** Null if none ships. It is stored, so it must stay the same in every release, or an upgrade would undo API changes. */
+  /**
+   * Returns a hash of the configuration, or null if none ships. The hash is stored to detect changes, so it must be
+   * computed the same way in every release, or an upgrade would undo changes made through the API.
+   */
   digest(): string | null {
     if (this.#text !== null && this.#digest === null) {
       const text = JSON.stringify(JSON.parse(this.#text, withSortedKeys));

@@ -61,7 +61,10 @@ export function jurisdictionSetting(env: object): JurisdictionSetting {
 
 const workerEnvs = new WeakMap<object, object>();
 
-/** The Worker's environment. With an invalid setting, every call to an object throws the reason. */
+/**
+ * Returns the Worker's environment with confined namespaces. With an invalid setting, every call to an object throws
+ * the reason.
+ */
 export function confineWorker<Env extends object>(env: Env): Env {
   if ((env as LocationEnv).ROUNDEL_JURISDICTION === undefined) return env;
   const known = workerEnvs.get(env) as Env | undefined;

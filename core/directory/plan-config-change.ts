@@ -1,5 +1,5 @@
-// Decides what the Directory does with an edit of the configuration: refuse it, preview it, or store it. This module
-// needs the configuration's schema, so it must not be imported at an isolate's start.
+// Decides what the Directory (the singleton object that stores the configuration) does with an edit: reject it, preview
+// it, or store it. This module needs the configuration's schema, so it must not be imported at an isolate's start.
 import type { ConfigVersion, VersionSummary } from '../api/config.ts';
 import type { ResizePreview } from '../api/shard-job.ts';
 import { type ConfigDiff, diffConfigs } from '../config/diff.ts';

@@ -1,4 +1,5 @@
-// Decides what a change of the configuration means for the shards: nothing, a new first layout, or a resize job.
+// Decides what a change of the configuration means for the shards: nothing, a new initial layout (if no shard has data
+// yet), or a resharding job. It rejects a resize if a job is running or the data would not fit.
 import type { DiskSpace, ResizePreview } from '../api/shard-job.ts';
 import type { ConfigEdit } from '../config/edit.ts';
 import type { FieldError } from '../config/schema/field-error.ts';
@@ -95,7 +96,10 @@ export function planResize({ edit, before, stated, isFile }: ShardsEdit, shards:
   };
 }
 
-/** A shipped configuration chooses the first layout only: no deployment, and no rollback of one, starts a job. */
+/**
+ * Plans for the configuration that is shipped with the Worker. It chooses the first layout only: no deployment, and no
+ * rollback of one, starts a job.
+ */
 export function planShippedLayout(
   edit: ConfigEdit,
   stated: StatedShards,

@@ -1,6 +1,7 @@
-// The position of a copy of the Directory's record in its history. A serial number is not enough, because a Directory
-// that was rolled back reuses numbers for other changes. So each change has a random id, and a position lists the
-// recent changes that led to it.
+// Orders the copies of the Directory's record (the configuration and shard map) that the Directory and its witnesses
+// keep, so that a recovery finds the newest. A serial number is not enough, because a Directory that was rolled back
+// reuses numbers for other changes. So each change has a random id, and a position lists the recent changes that led to
+// it.
 
 interface Change {
   readonly serial: number;
@@ -15,7 +16,7 @@ export interface Position extends Change {
   readonly listedFrom: number;
 }
 
-/** Confirmed changes that stay listed. Anything older counts as part of the same history. */
+/** How many confirmed changes stay listed. Anything older counts as part of the same history. */
 export const LISTED_CHANGES = 64;
 
 /** Whether `a` is `b` or a descendant of it. */

@@ -1,5 +1,6 @@
-// Error messages for a Directory that is empty or unreachable. Errors cross RPC boundaries as strings, so callers
-// recognize these by their text.
+// Error messages for when the Directory (the singleton object that stores the configuration) cannot serve: its storage
+// is empty and not recovered, or the jurisdiction setting is unusable. Errors cross RPC boundaries as strings, so
+// callers recognize these by their text.
 
 const EMPTY = "the Directory's storage is empty";
 
@@ -19,7 +20,9 @@ export const changedJurisdiction = (first: string | null): string =>
       `${first === null ? 'Remove the setting' : `Set it to ${first}`}, or restore an export into a new Worker`,
   );
 
-/** The refusal in an error of the Directory; null for other errors, which may quote the configuration. */
+/**
+ * Extracts one of this file's messages from an error. Returns null for other errors, which may quote the configuration.
+ */
 export function refusalIn(error: unknown): string | null {
   const text = String(error);
   const start = [EMPTY, JURISDICTION].find((one) => text.includes(one));

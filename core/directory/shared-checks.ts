@@ -1,6 +1,7 @@
-// While the Directory is busy, the isolates of a data center share their polls for a newer configuration snapshot. One
-// isolate claims the poll and stores the result for the others. A stored result stays true however late it is read, and
-// whatever overwrites it: "the Directory knew nothing newer than these numbers at that time".
+// Coalesces configuration polls to relieve the Directory, the singleton object that stores the configuration. While it
+// is busy, one isolate of a data center claims the poll and stores the result for the others. A stored result stays
+// true however late it is read, and whatever overwrites it: "the Directory knew nothing newer than this version and
+// these epochs at that time".
 import { type AgeLimits, CLOCK_SLACK_MS } from './snapshot-age.ts';
 import { hasHigherNumbers, type RunningNumbers } from './witnesses.ts';
 

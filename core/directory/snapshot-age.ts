@@ -1,5 +1,6 @@
-// Limits on the age of an edge's configuration snapshot. The age counts from the last time that the Directory confirmed
-// it as current.
+// Limits on the age of an edge isolate's cached configuration (its snapshot): when it is revalidated in the background,
+// and when requests must wait for that. The age counts from the last time that the Directory, which stores the
+// configuration, confirmed it as current.
 
 /** The default of `staleness.configMs`. The control plane and key-value calls always use it. */
 export const CONFIG_MS = 2_000;
@@ -14,7 +15,7 @@ export interface AgeLimits {
   readonly trustedMs: number;
 }
 
-/** During a deployment the Directory may run code that knows no `configMs`. */
+/** `configMs` may be missing, because during a deployment the Directory may run an earlier release. */
 export function ageLimitsOf(configMs = CONFIG_MS): AgeLimits {
   return { quietMs: QUIET_SHARE * configMs, trustedMs: configMs - CLOCK_SLACK_MS };
 }

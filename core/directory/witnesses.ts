@@ -1,5 +1,6 @@
-// Decides how the Directory recovers from the loss of its storage. Two witnesses keep a copy of its record, and a
-// change is confirmed once one of them has it. So either witness may be behind, and finding the newest copy takes both.
+// Decides how the Directory (the singleton object that stores the configuration and shard map) recovers from the loss
+// or rollback of its storage. Two other objects, the witnesses, keep a copy of its record, and a change is confirmed
+// once one of them has it. So either witness may be behind, and finding the newest copy takes both.
 import { defaultRegions, type Region } from '../config/schema/regions.ts';
 import { isNewer, isSameOrDescendant, type Position } from './position.ts';
 
@@ -7,8 +8,8 @@ import { isNewer, isSameOrDescendant, type Position } from './position.ts';
 export const WITNESS_NAMES = ['witness-0', 'witness-1'] as const;
 
 /**
- * Near the Directory but in other regions, so that one outage does not take two copies. It is only a hint for a new
- * witness: one that exists is found by its name, wherever it is.
+ * Returns a region near the Directory but not its own, so that one outage does not take two copies. It is only a hint
+ * for a new witness: one that exists is found by its name, wherever it is.
  */
 export function witnessRegion(witness: number, home: Region): Region {
   return defaultRegions(home)[witness + 1] ?? home;
@@ -35,11 +36,11 @@ export interface WitnessOffer {
 export interface WitnessReply {
   readonly position: Position | null;
   readonly text: string | null;
-  /** Instead of a copy: the deployment and its witnesses are in this jurisdiction. */
+  /** Set instead of a copy if the deployment and its witnesses are in this jurisdiction. */
   readonly jurisdiction?: string;
 }
 
-/** A witness never gives up a copy for one that does not follow from it. */
+/** Whether a witness stores the offered copy. It never replaces its copy with one that does not descend from it. */
 export function witnessAccepts(held: Position | null, offered: Position): boolean {
   return held === null || (held.id !== offered.id && isSameOrDescendant(offered, held));
 }
@@ -63,7 +64,7 @@ export type RecoveryDecision =
   | { readonly type: 'create' }
   /** The Directory is empty, and a silent witness may have the newest copy. */
   | { readonly type: 'wait' }
-  /** There is data, but no map of it. */
+  /** Shards have data, but no copy of the shard map survives. */
   | { readonly type: 'refuse' }
   /** `witness` has the copy to recover from; null if the Directory's own copy wins over a fork. */
   | { readonly type: 'recover'; readonly witness: number | null };
@@ -112,7 +113,10 @@ export function numbersAfterRecovery(known: readonly RunningNumbers[], nowMs: nu
   };
 }
 
-/** An edge with a higher number has it from a history that the Directory has lost. */
+/**
+ * Whether any of the edge's numbers is higher. If `own` is the Directory's, the edge has it from a history that the
+ * Directory has lost.
+ */
 export function hasHigherNumbers(edge: RunningNumbers, own: RunningNumbers): boolean {
   return edge.version > own.version || edge.healthEpoch > own.healthEpoch || edge.mapEpoch > own.mapEpoch;
 }

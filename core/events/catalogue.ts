@@ -61,7 +61,10 @@ export interface EventDefinition<Type extends string = string> {
   readonly when: string;
   /** Starts in lower case, to follow a time. Missing or null if the operator need not know. */
   readonly message?: (event: With<DetailField>) => string | null;
-  /** Without it, the problem is over when the event has not repeated for a minute. */
+  /**
+   * The event type that resolves the problem. Without this or `endedBy`, the problem is over when the event has not
+   * repeated for a minute.
+   */
   readonly resolvedBy?: Type;
   /**
    * Replaces `resolvedBy` for a problem that is not an incident: any of these events ends its alert, and they may end
@@ -76,12 +79,12 @@ export interface EventDefinition<Type extends string = string> {
   readonly repeats?: 'by-subject' | 'by-type';
   /** Only the process supervisor can observe it, and reports it with `POST events`. */
   readonly isFromHost?: true;
-  /** A fault of Roundel itself, which the status reports. */
+  /** Set for a fault of Roundel itself, as opposed to a backend's. The status reports these as incidents. */
   readonly incident?: IncidentDefinition;
 }
 
 export interface IncidentDefinition {
-  /** Default: the event's. */
+  /** The subject of the problem in the status. Default: the event's subject. */
   readonly subject?: string;
   readonly severity?: 'warning';
   readonly todo: (subject: string) => string;

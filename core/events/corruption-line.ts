@@ -1,6 +1,6 @@
-// The output line by which a Durable Object reports to the supervisor that its database is corrupt. It cannot be an
-// event, because the object that stores events may be the damaged one. The key keeps users' text in other output from
-// passing for a report.
+// Formats and parses the output line by which a Durable Object tells the self-hosted supervisor process that its SQLite
+// database is corrupt. It cannot be an event, because the object that stores events may be the damaged one. The line
+// contains a key, so that users' text in other output cannot pass for a report.
 
 /** Matches the errors by which SQLite reports a damaged file. */
 export const CORRUPTION = /\bSQLITE_(CORRUPT|NOTADB)/;

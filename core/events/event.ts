@@ -1,4 +1,5 @@
-// Events as they are recorded and read, and lookups in the event catalogue.
+// The types of the events in the operational event log, and lookups of their severity, message and resolution in the
+// event catalogue (catalogue.ts).
 
 import { plain } from '../text/plain-text.ts';
 import { CATALOGUE, DETAIL_DEFAULTS, type EventDefinition, type With } from './catalogue.ts';
@@ -32,7 +33,7 @@ export type HostEventType = {
   [Type in EventType]: Catalogue[Type] extends { isFromHost: true } ? Type : never;
 }[EventType];
 
-/** Its time, type and subject identify it. */
+/** An event that the self-hosted supervisor process reports. Its time, type and subject identify it. */
 export type HostEvent = EventRecord<HostEventType>;
 
 /** Maximum number of events in one call of `POST events`. */

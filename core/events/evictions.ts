@@ -1,5 +1,5 @@
-// Counts of evicted keys by shard and namespace. Users choose the namespaces, so every collection of counts has a
-// limit.
+// Counts the key-value keys that full shards evicted, by shard and namespace, for the `keys-evicted` event and the
+// metrics. Users choose the namespaces, so every collection of counts has a size limit.
 
 import { NAMESPACE } from '../sharding/entry-key.ts';
 import { detailOf, type EventRecord, type NewEvent } from './event.ts';
@@ -10,7 +10,7 @@ export type EvictionSeries = readonly [shard: number, namespace: string, count: 
 const OTHER = 'other';
 /** The most namespaces that one event lists. */
 const NAMESPACES_MAX = 20;
-/** Beyond it, each shard has one more series. */
+/** Beyond this many series, new namespaces are counted in one "other" series per shard. */
 const SERIES_MAX = 500;
 
 /** `counts`: by namespace. Those with the fewest evictions are merged, and so are Roundel's own keys. */

@@ -1,4 +1,5 @@
-// Content codings and what a client accepts of them (RFC 9110 §12.5.3).
+// Reads which content codings (gzip, br) a client accepts (RFC 9110 §12.5.3), and accounts for Cloudflare, which
+// replaces the client's Accept-Encoding with its own and decodes responses for clients that need it.
 import type { Fields } from './fields.ts';
 
 /** True if the coding is named and not refused. */
@@ -9,10 +10,13 @@ export function acceptsCoding(coding: string, acceptEncoding: string): boolean {
   });
 }
 
-/** What Cloudflare accepts in every client's name (fundamentals/reference/http-headers). */
+/** The codings that Cloudflare puts into every request's Accept-Encoding (fundamentals/reference/http-headers). */
 const PLATFORM_CODINGS = ['br', 'gzip'];
 
-/** What it decodes for a client that does not name it, except in a 206 (cache/reference/range-requests). */
+/**
+ * The codings that Cloudflare decodes for a client that does not name it, except in a 206
+ * (cache/reference/range-requests).
+ */
 const DECODED_CODINGS = new Set([...PLATFORM_CODINGS, 'zstd', 'deflate']);
 
 export function acceptsPlatformCodings(acceptEncoding: string): boolean {

@@ -1,4 +1,5 @@
-// The language that a request prefers (RFC 9110 §12.5.4), if it is unambiguous.
+// Finds the language that a request prefers (RFC 9110 §12.5.4), if it is unambiguous, so that the cache can match it
+// with a stored response's Content-Language.
 import { listMembers } from './field-syntax.ts';
 
 const RANGE = /^([A-Za-z]{1,8}(?:-[A-Za-z0-9]{1,8})*)(?:[ \t]*;[ \t]*q=(0(?:\.\d{0,3})?|1(?:\.0{0,3})?))?$/i;

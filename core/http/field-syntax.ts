@@ -1,4 +1,4 @@
-// The basic syntax of most header values (RFC 9110 §5.6): tokens, quoted strings and comma-separated lists.
+// Parses the basic syntax of most header values (RFC 9110 §5.6): tokens, quoted strings and comma-separated lists.
 
 /** RFC 9110 §5.6.2. */
 export const TOKEN_CHARACTERS = "!#$%&'*+\\-.^_`|~0-9A-Za-z";

@@ -1,4 +1,5 @@
-// Headers as plain data, the form in which core/ reads, stores and passes them on.
+// HTTP headers ("fields" in RFC 9110) as a plain list of names and values, with functions to read them. This is the
+// form in which core/ reads, stores and passes on headers.
 
 /** Lines in the order received, with names in lower case. Repeated lines are kept separate. */
 export type Fields = readonly (readonly [name: string, value: string])[];

@@ -1,5 +1,5 @@
-// Headers that belong to a single connection (RFC 9110 §7.6.1). They are neither forwarded nor stored, in either
-// direction. The runtime does not remove them.
+// Recognizes and removes hop-by-hop headers, which belong to a single connection (RFC 9110 §7.6.1). They are neither
+// forwarded nor stored, in either direction, and the runtime does not remove them.
 import { listMembers } from './field-syntax.ts';
 import { type Fields, fieldLines } from './fields.ts';
 
@@ -35,7 +35,7 @@ export function connectionOptions(fields: Fields): ReadonlySet<string> {
   return options;
 }
 
-/** The end-to-end headers, in order, without those in `alsoRemoved`. O(n). */
+/** Returns the end-to-end headers, in order, without those in `alsoRemoved`. O(n). */
 export function withoutHopByHop(fields: Fields, alsoRemoved: ReadonlySet<string> = NONE): Fields {
   const options = connectionOptions(fields);
   return fields.filter(([name]) => !isHopByHop(name) && !options.has(name) && !alsoRemoved.has(name));

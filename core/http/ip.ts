@@ -1,5 +1,6 @@
-// IP addresses and networks as text. An IPv4 address and its IPv4-mapped IPv6 form are the same address here: sockets
-// may show either, and the other form must not evade a rule.
+// Parses, formats and matches IP addresses and CIDR ranges, for access rules and trusted proxies. An IPv4 address and
+// its IPv4-mapped IPv6 form are the same address here: sockets may show either, and the other form must not evade a
+// rule.
 
 /** 128 bits in eight groups of 16, most significant first; IPv4 as ::ffff:a.b.c.d (RFC 4291 §2.5.5.2). */
 export type IpAddress = readonly number[];

@@ -1,5 +1,5 @@
-// What HTTP methods promise according to IANA's HTTP Method Registry (iana.org/assignments/http-methods, 2026-06-17).
-// A method that is not in it promises nothing.
+// Tells which HTTP methods are safe or idempotent, for decisions about cache invalidation and retries. It follows
+// IANA's HTTP Method Registry (iana.org/assignments/http-methods, 2026-06-17); an unregistered method is neither.
 
 /** RFC 9110 §9.2.1: the client requests no change. All of these are idempotent too. */
 const SAFE: ReadonlySet<string> = new Set(

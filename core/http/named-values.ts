@@ -1,4 +1,5 @@
-// Reads single values from a query or from Cookie headers, without parsing the rest.
+// Reads query parameters and cookies by name, for cache keys, route conditions and load balancing. Also lists their
+// names and removes cookies.
 import type { Glob } from '../glob.ts';
 import { type Fields, fieldLines } from './fields.ts';
 

@@ -1,4 +1,5 @@
-// What one run of a script may use. Runs are synchronous and never nest, so one budget serves the isolate.
+// The limits on steps, memory and nesting for one run of a Lua script (Redis EVAL), and the counters that the
+// interpreter charges against them. Runs are synchronous and never nest, so one budget serves the isolate.
 
 /** Ends the run. Unlike a LuaError, no `pcall` catches it. */
 export class Abort extends Error {}
@@ -32,7 +33,7 @@ export function spend(steps: number): void {
   if (used.steps > STEPS_MAX) throw new Abort(`the script exceeded the limit of ${STEPS_MAX} steps`);
 }
 
-/** For bytes that the runtime copies or compares in one go. */
+/** Charges steps for bytes that the runtime copies or compares natively. */
 export const spendOnBytes = (bytes: number): void => spend(Math.floor(bytes / BYTES_PER_STEP));
 
 export function allocate(bytes: number): void {
@@ -43,7 +44,10 @@ export function allocate(bytes: number): void {
 
 export const allocateString = (length: number): void => allocate(STRING_BYTES + length);
 
-/** For a string that is short, or no longer than one that exists. */
+/**
+ * Charges the memory of a string that is already built, and returns it. Use it only if the string is short, or no
+ * longer than an existing one.
+ */
 export function chargeString(text: string): string {
   allocateString(text.length);
   return text;

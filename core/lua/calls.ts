@@ -1,4 +1,5 @@
-// The Lua call stack, and errors that refer to source positions on it.
+// The call stack of the Lua interpreter, which limits the call depth, and Lua errors, which take their source line from
+// it.
 import { Abort, allocate, CALL_DEPTH_MAX, chargeString, spend } from './budget.ts';
 import type { LuaFunction, Value } from './values.ts';
 
@@ -9,7 +10,7 @@ export const CHUNK = 'user_script';
 export interface Site {
   readonly line: number;
   readonly operands: readonly (string | undefined)[];
-  /** Of a call: the name of the function. */
+  /** The name of the called function, if the operation is a call. */
   readonly name?: string | undefined;
   readonly isMethod?: boolean;
 }
@@ -47,7 +48,7 @@ export const positionOf = ({ line }: Site): string => (line > 0 ? `${CHUNK}:${li
 export const errorAt = (site: Site, message: string): LuaError =>
   new LuaError(chargeString(positionOf(site) + message), site);
 
-/** An error of the running library function. */
+/** Creates an error at the line that called the running library function. */
 export const libraryError = (message: string): LuaError => errorAt(callSite(), message);
 
 export function invoke(callee: LuaFunction, args: readonly Value[], site = NATIVE): readonly Value[] {

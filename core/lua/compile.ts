@@ -1,4 +1,5 @@
-// Compiles the statements and functions of a Lua 5.1 chunk to closures.
+// The entry point of the Lua 5.1 interpreter that runs Redis scripts. It compiles statements and functions to
+// JavaScript closures, which charge the script's step budget as they run.
 import type * as ast from 'luaparse';
 import { allocate, spend } from './budget.ts';
 import { errorAt, type Site } from './calls.ts';
@@ -23,10 +24,12 @@ const UPVALUE_BYTES = 48;
 
 const BREAK: readonly Value[] = [];
 
-/** Gives BREAK, the results of a `return`, or undefined to go on. */
+/**
+ * A compiled statement. It returns BREAK, the results of a `return`, or undefined to continue with the next statement.
+ */
 type Run = (frame: Frame) => readonly Value[] | undefined;
 
-/** Holds nothing of a run, so it may be kept and run again. */
+/** A compiled script. It holds no state of a run, so it can be cached and run again. */
 export type Program = (environment: Environment) => LuaFunction;
 
 /** Throws a LuaSyntaxError. */
@@ -74,7 +77,7 @@ function closure(c: Compilation, node: ast.FunctionDeclaration): SingleValueExpr
 const block = (c: Compilation, nodes: readonly ast.Statement[]): Run =>
   c.scope.block(() => sequence(c, nodes));
 
-/** What `compile` makes, and its cost in steps. Blocks within it count for themselves. */
+/** Returns the result of `compile` and its cost in steps. Nested blocks charge their own cost. */
 function withCost<T>(c: Compilation, compile: () => T): [T, number] {
   const before = c.nodes;
   const compiled = compile();
@@ -160,7 +163,10 @@ function declaration(c: Compilation, node: ast.LocalStatement): Run {
   return (frame) => void bind(frame, values(frame));
 }
 
-/** Evaluates the table and the key of a target, and gives what stores into it. */
+/**
+ * Compiles an assignment target. The result evaluates the target's table and key, and returns a function that stores a
+ * value there.
+ */
 function target(c: Compilation, node: ast.Identifier | Field): (frame: Frame) => (value: Value) => void {
   c.nodes += 2;
   if (node.type !== 'Identifier') {

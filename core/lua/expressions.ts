@@ -1,4 +1,5 @@
-// Compiles expressions to closures. No JavaScript source is ever generated.
+// Compiles Lua expressions to JavaScript closures, for the statement compiler in compile.ts. No JavaScript source is
+// ever generated.
 import type * as ast from 'luaparse';
 import { NESTING_MAX, spend } from './budget.ts';
 import type { Site } from './calls.ts';
@@ -26,7 +27,7 @@ export interface Compilation {
   readonly source: string;
   scope: Scope;
   depth: number;
-  /** Compiled so far: a statement costs a step for each of its nodes. */
+  /** The number of syntax nodes compiled so far. A statement costs one step for each of its nodes. */
   nodes: number;
   compileFunction(node: ast.FunctionDeclaration): SingleValueExpression;
 }
@@ -86,7 +87,10 @@ function valueOfNode(c: Compilation, node: ast.Expression): SingleValueExpressio
   }
 }
 
-/** All values of the last expression of a list; undefined if it has just one. */
+/**
+ * Compiles a call or `...` at the end of a list, where it expands to all its values. Returns undefined for an
+ * expression with a single value.
+ */
 function expansion(c: Compilation, node: ast.Expression, inCall?: Call): MultiValueExpression | undefined {
   if (!isCall(node) && node.type !== 'VarargLiteral') return undefined;
   if (isParenthesized(c.source, node, inCall)) return undefined;
@@ -214,7 +218,7 @@ function unary(c: Compilation, node: ast.UnaryExpression): SingleValueExpression
 
 type Binary = ast.BinaryExpression | ast.LogicalExpression;
 
-/** A chain such as `a + b + c` is a loop, since it is no nesting to Lua. */
+/** Compiles a chain such as `a + b + c` to a loop, because Lua does not count it as nesting. */
 function binary(c: Compilation, node: Binary): SingleValueExpression {
   const chain: Binary[] = [];
   let left: ast.Expression = node;

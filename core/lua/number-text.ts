@@ -1,4 +1,5 @@
-// Numbers to text and back, as C's printf and strtod do it. JavaScript's own methods round ties the other way.
+// Formats and parses numbers for the Lua interpreter as C's printf and strtod do, so that scripts get the same results
+// as in Redis. JavaScript's own methods round ties differently.
 import { spend } from './budget.ts';
 
 const bits = new DataView(new ArrayBuffer(8));
@@ -56,7 +57,7 @@ export function generalText(value: number, precision: number, keepsZeros = false
   return keepsZeros || !text.includes('.') ? text : text.replace(/\.?0*(e|$)/, '$1');
 }
 
-/** The sign of NaN cannot be seen here. That of 0/0 is set on x86. */
+/** NaN counts as negative: JavaScript cannot see its sign, and 0/0 has the sign bit set on x86. */
 export const isNegative = (value: number): boolean => !(value >= 0) || Object.is(value, -0);
 
 export const notFiniteText = (value: number): string => (Number.isNaN(value) ? 'nan' : 'inf');
@@ -107,6 +108,6 @@ export function parseNumber(text: string): number | undefined {
   return found && /^[ \t-\r]*(\0|$)/.test(text.slice(found[1])) ? found[0] : undefined;
 }
 
-/** C's cast to 64 bits, which on x86 gives the lowest integer for what does not fit. */
+/** Converts as C's cast to a 64-bit integer does on x86: a value that does not fit becomes the lowest integer. */
 export const toInt64 = (value: number): number =>
   Math.abs(value) < 2 ** 63 ? Math.trunc(value) + 0 : -(2 ** 63);

@@ -1,4 +1,5 @@
-// Lua's operators with their coercions, metamethods and error messages.
+// Lua's operators at run time (call, index, assignment, arithmetic, concatenation, comparison), with their coercions,
+// metamethods and error messages. Compiled scripts and library functions call them.
 import { allocateString, spend, spendOnBytes } from './budget.ts';
 import { errorAt, invoke, type LuaError, NATIVE, type Site } from './calls.ts';
 import { numberText, parseNumber } from './number-text.ts';
@@ -34,7 +35,7 @@ export function call(callee: Value, args: readonly Value[], site = NATIVE): read
 const callHandler = (handler: Value, args: readonly Value[], { line }: Site): Value =>
   call(handler, args, { line, operands: [] })[0];
 
-/** `strings`: the methods of strings. */
+/** Evaluates `object[key]`, following `__index`. `strings` holds the methods of string values. */
 export function index(object: Value, key: Value, site: Site, strings?: Table): Value {
   for (let from = object, hops = 0; hops < METATABLES_MAX; hops++) {
     if (typeof from === 'string') return strings?.get(key);
@@ -127,7 +128,7 @@ export function rawEquals(a: Value, b: Value): boolean {
   return a === b;
 }
 
-/** Undefined unless both have the same metamethod. */
+/** Compares by a metamethod. Returns undefined unless both operands have the same one. */
 function compareBy(event: string, a: Value, b: Value, site: Site): boolean | undefined {
   const handler = metamethod(a, event);
   if (handler === undefined || handler !== metamethod(b, event)) return undefined;

@@ -1,4 +1,5 @@
-// Which variable a name means, decided when a function is compiled, and where that variable is when it runs.
+// Lexical scoping for the Lua interpreter. At compile time, a Scope resolves each name to a local, an upvalue or a
+// global. At run time, a Frame holds the variables of one call.
 import { LuaSyntaxError } from './syntax.ts';
 import { NOTHING, type Table, type Value } from './values.ts';
 
@@ -40,7 +41,7 @@ export const cellOf = (frame: Frame, { kind, slot }: Variable): Cell =>
 
 /** The names in one function. */
 export class Scope {
-  /** What each upvalue is in the enclosing function. */
+  /** The function's upvalues by name, each with the variable of the enclosing function that it captures. */
   readonly captured = new Map<string, { readonly slot: number; readonly outer: Variable }>();
   readonly #locals: string[] = [];
   readonly #outer: Scope | undefined;

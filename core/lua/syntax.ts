@@ -1,4 +1,5 @@
-// Lua source to a syntax tree, by luaparse, and what its tree leaves out: the bytes of strings, and parentheses.
+// Parses Lua source with luaparse, for the compiler. It also recovers what that syntax tree omits: the bytes of string
+// literals, and parentheses.
 import luaparse, { type Chunk, type Node } from 'luaparse';
 import { NESTING_MAX } from './budget.ts';
 import { CHUNK } from './calls.ts';
@@ -15,7 +16,7 @@ export function parse(source: string): Chunk {
   // The parser compares the whole delimiter at each "]".
   if (source.includes(`[${'='.repeat(NESTING_MAX)}`)) throw tooDeep(1);
   try {
-    // Without an encoding, since with one the parser takes the string "end" for the keyword.
+    // No encoding is set, because with one the parser mistakes the string "end" for the keyword.
     return luaparse.parse(source, { luaVersion: '5.1', comments: false, locations: true, ranges: true });
   } catch (error) {
     if (error instanceof RangeError) throw tooDeep(1);
@@ -38,7 +39,10 @@ function nextTokenAt(source: string, from: number): number {
   return at;
 }
 
-/** Of the last expression of a list; `call`: if the list is its arguments. Parentheses cut results down to one. */
+/**
+ * True if the last expression of a list is in parentheses, which truncate its results to one. Pass `call` if the list
+ * is that call's arguments.
+ */
 export function isParenthesized(source: string, last: Node, call?: Node): boolean {
   const at = nextTokenAt(source, endOf(last));
   return source[at] === ')' && (call === undefined || at + 1 < endOf(call));

@@ -1,4 +1,5 @@
-// Lua's values. Nil is undefined, and strings have one character for each byte.
+// How the Lua interpreter represents values, and its implementation of tables. Nil is undefined, and strings have one
+// character for each byte.
 import { allocate, spend, spendOnBytes } from './budget.ts';
 
 /** `cjson.null`, the only userdata. */
@@ -86,7 +87,7 @@ export class Table {
     }
   }
 
-  /** A border, found as Lua finds it. */
+  /** Lua's `#` operator: finds a border (a non-nil element followed by nil) by the same binary search as Lua. */
   length(): number {
     const array = this.#array;
     let [low, high] = [0, array.length];
@@ -144,7 +145,7 @@ export class Table {
     return this.#hash.positions.get(key);
   }
 
-  /** Fields that continue the array move into it. */
+  /** Appends a value, then moves the hash fields whose indexes follow it into the array. */
   #append(first: Value): void {
     for (let value = first; value !== undefined; ) {
       allocate(ELEMENT_BYTES);

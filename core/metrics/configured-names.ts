@@ -1,5 +1,5 @@
-// The routes, pools and backends that a configuration has. Metric series of others are not exported, and free their
-// slots.
+// Checks whether the labels of a metric series name routes, pools and backends that are still in the configuration.
+// Other series are not exported, and stop counting towards the limit on the number of series.
 
 /** Stands for every label value beyond a limit, so that sums stay correct. */
 export const OTHER = '(other)';

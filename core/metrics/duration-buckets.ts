@@ -8,8 +8,8 @@ export const BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5,
 export const emptyBuckets = (): number[] => new Array<number>(BOUNDS_SECONDS.length + 2).fill(0);
 
 /**
- * Adds `count` durations of which these are a sample: each stands for its share, in whole numbers, so that nothing is lost by
- * rounding. O(sample × bounds).
+ * Adds `count` observations to the buckets, of which `durationsMs` is a sample. Each sampled duration gets an integer
+ * weight, and the weights add up to `count`. O(sample × bounds).
  */
 export function addSample(buckets: number[], count: number, durationsMs: readonly number[]): void {
   const { length } = durationsMs;

@@ -1,10 +1,10 @@
-// Prometheus's text format 0.0.4: families of samples, each with its HELP and TYPE once. Label values are whatever users called
-// their routes and pools; they stay text.
+// Writes metrics in Prometheus's text exposition format 0.0.4: families of samples, each with its HELP and TYPE once.
+// Label values are escaped, since users choose the names of routes and pools.
 import { BOUNDS_SECONDS } from './duration-buckets.ts';
 
 export type Labels = Readonly<Record<string, string | number>>;
 export type Sample = readonly [labels: Labels, value: number];
-/** As core/metrics/duration-buckets.ts fills it. */
+/** `buckets` has the layout of core/metrics/duration-buckets.ts. */
 export type HistogramSample = readonly [labels: Labels, buckets: readonly number[]];
 
 export class Exposition {

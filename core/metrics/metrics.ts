@@ -1,4 +1,5 @@
-// The names, labels and meaning of every Prometheus metric.
+// Renders the Prometheus metrics of a deployment from the Telemetry object's counters and the state of backends, shards
+// and backups. The name, labels and help text of every metric are defined here.
 
 import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackupStatus } from '../api/status.ts';
@@ -76,7 +77,7 @@ export function metricsText(inputs: MetricsInputs): string {
   return text.text();
 }
 
-/** All that an edge knows if it started on a full disk and could not read a configuration. */
+/** Returns the few metrics that an edge can report if it started on a full disk and could not read a configuration. */
 export function fullDiskMetricsText(): string {
   const text = new Exposition();
   addIncidents(text, { counted: null, isDiskFull: true });

@@ -1,6 +1,6 @@
-// Passive health of backends, aggregated from the requests of all isolates. Ejections are local to an isolate, and the
-// last backend of a pool is never ejected, so the isolate that serves a scrape cannot know by itself which backends are
-// down.
+// Passive health of backends, aggregated from the requests of all isolates, for metrics, alerts and the health API; not
+// for routing. Ejections are local to an isolate, and the last backend of a pool is never ejected, so the isolate that
+// serves a scrape cannot know by itself which backends are down.
 import { detailOf, type EventRecord } from '../events/event.ts';
 import { OTHER } from './configured-names.ts';
 
@@ -9,13 +9,13 @@ export interface PassiveHealth {
   /** Attempts without a response, counted up to FAILURES_TO_BE_DOWN. */
   readonly failures: number;
   readonly failedAt: number;
-  /** 0: it was not ejected. */
+  /** When the backend's ejection ends; 0 if it was not ejected. */
   readonly ejectedUntil: number;
 }
 
 interface Report {
   readonly attempts?: readonly {
-    /** Epoch s / 10. */
+    /** The ten-second interval of the attempts: epoch seconds divided by 10. */
     readonly ten: number;
     readonly pool: string;
     readonly backend: string;
@@ -26,7 +26,7 @@ interface Report {
 }
 
 const FAILURES_TO_BE_DOWN = 5;
-/** A backend that gets no more requests cannot show that it has recovered. */
+/** Records expire, because a backend that gets no more requests cannot show that it has recovered. */
 const EXPIRES_AFTER_MS = 300_000;
 /** A backend that keeps failing is stored again only this often. */
 const REFRESH_MS = 60_000;

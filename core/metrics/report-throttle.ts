@@ -9,7 +9,10 @@ export const THROTTLE_FROM = 10;
 export const REPORT_DELAY_MS_MAX = 20_000;
 /** With this gap, the object gets at most 200 reports a second, up to 4,000 isolates. */
 export const GAP_MS_PER_ISOLATE = 5;
-/** Batching keeps the object awake. From this many isolates on, the rows that it saves cost more than that. */
+/**
+ * Batching keeps the object awake, which is billed. From this many isolates on, it saves more in written rows than that
+ * costs.
+ */
 export const BATCH_FROM = 30;
 
 export class ReportThrottle {

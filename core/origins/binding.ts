@@ -1,5 +1,6 @@
-// Backends behind a service binding or a Workers VPC service. The binding decides where a request goes. The URL only
-// supplies the scheme, the Host header and the path (workers-vpc/configuration/vpc-services), so it is never fetched.
+// Resolves the binding of a backend that is reached through a service binding or a Workers VPC service, and classifies
+// its errors. The binding decides where a request goes. The URL only supplies the scheme, the Host header and the path
+// (workers-vpc/configuration/vpc-services), so it is never fetched.
 import { FailedByPlatform } from './platform-failure.ts';
 
 /** `Service`: the runtime's type for it. `problem` names the binding, never its value. */
@@ -7,7 +8,7 @@ export type Binding<Service> =
   | { readonly type: 'service'; readonly name: string; readonly service: Service }
   | { readonly type: 'unusable'; readonly name: string; readonly problem: string };
 
-/** Some of them can fetch, and trust their callers. */
+/** Roundel's own bindings may not be backends, because some of them can fetch and trust their callers. */
 const RESERVED_BINDING =
   /^(?:ROUNDEL_.*|DIRECTORY|SHARD_REPLICA|HEALTH_MONITOR|PURGE_COORDINATOR|TELEMETRY|BYTE_ECHO|BACKUP_FOLDER)$/;
 
@@ -23,7 +24,7 @@ export function bindingOf<Service>(env: object, name: string): Binding<Service> 
   return { type: 'service', name, service: value as Service };
 }
 
-/** Null for a backend without a binding, too. */
+/** Returns why the binding is unusable, or null if it is usable or the backend has none. */
 export function bindingProblem(env: object, name: string | undefined): string | null {
   const binding = name === undefined ? null : bindingOf(env, name);
   return binding?.type === 'unusable' ? binding.problem : null;

@@ -1,5 +1,6 @@
-// Finds the number of an error that Cloudflare has generated. Its body is HTML, JSON or Markdown, as the request's
-// Accept header specifies (fundamentals/reference/error-responses), or one line of text.
+// Extracts the code (such as 1016) from an error response that Cloudflare generated for a fetch, so that it is not
+// taken for the origin's own response. Its body is HTML, JSON or Markdown, as the request's Accept header specifies
+// (fundamentals/reference/error-responses), or one line of text.
 
 export interface StatusAndHeaders {
   readonly status: number;

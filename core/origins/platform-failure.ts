@@ -1,5 +1,6 @@
-// Responses that Cloudflare sends on behalf of an origin that it cannot reach. A Worker gets a response where `fetch`
-// in other runtimes rejects; here both count as the same failure. Source: support/troubleshooting/http-status-codes.
+// Recognizes and explains the error responses (52x statuses, 1xxx codes) that Cloudflare sends on behalf of an origin
+// that it cannot reach. A Worker gets a response where `fetch` in other runtimes rejects; here both count as the same
+// failure. Source: support/troubleshooting/http-status-codes.
 import { errorCodeOf, errorFormatOf, type StatusAndHeaders } from './error-code.ts';
 import { isAddress } from './transport.ts';
 

@@ -50,7 +50,7 @@ const PEAK_TTL_MS = 30_000;
 const ABANDONED_MS = 5_000;
 /** The breaker closes by itself unless a failed probe renews it. */
 const OPEN_MS = 5_000;
-/** Calls wait this long for a probe that has just left. */
+/** Calls wait this long for a probe that has just been sent. */
 const PROBE_GRACE_MS = 100;
 const BACKOFF: BackoffRange = { minMs: 100, maxMs: 1_000 };
 
@@ -246,7 +246,7 @@ export class CallGate {
     ticket.wake?.();
   }
 
-  /** A cancelled request runs no `finally`, so it never leaves. */
+  /** Releases the permits of cancelled requests, which run no `finally` and so never call `leave`. */
   #releaseAbandoned(nowMs: number): void {
     if (nowMs - this.#sweptAt < QUEUE_TICK_MS) return;
     this.#sweptAt = nowMs;

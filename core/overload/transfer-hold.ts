@@ -1,6 +1,6 @@
-// Decides how long a shard call keeps its concurrency permit after the reply, while the body streams: as long as the
-// reader is waiting for the shard. A slow client, or a body that nobody reads, holds up no other call. Like the gate,
-// it counts timer ticks.
+// Decides how long a call to a shard keeps its concurrency permit (call-gate.ts) after the reply, while the body
+// streams: as long as the reader is waiting for the shard, up to a limit. So a slow client, or a body that nobody
+// reads, holds up no other call. Like the gate, it counts timer ticks, not clock time.
 
 export const TRANSFER_TICK_MS = 10;
 const IDLE_TICKS_MAX = 4;
@@ -27,7 +27,7 @@ export interface Traffic {
 }
 
 export class TransferHold {
-  /** Idempotent. */
+  /** Releases the permit. It is idempotent. */
   readonly end: () => void;
   readonly #traffic: Traffic;
   readonly #beganAt: number;

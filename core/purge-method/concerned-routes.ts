@@ -1,5 +1,5 @@
-// The routes that a PURGE or BAN concerns: those that a GET for the selected URLs may take, whatever its scheme,
-// headers and client.
+// Finds the routes that an HTTP PURGE or BAN request affects: those that a GET for the purged URLs may take, whatever
+// its scheme, headers and client.
 import { compileMatcher, type RouteMatcher } from '../config/routing/route-matcher.ts';
 import { plainRedirectOf } from '../config/routing/self-redirect.ts';
 import type { Config, Route } from '../config/schema/schema.ts';

@@ -1,4 +1,5 @@
-// Decides whether the edge handles a PURGE or BAN itself, and what the sender's address may purge without a token.
+// Decides whether the edge handles an HTTP PURGE or BAN request (as CMS plugins send them) itself or routes it like any
+// other, and what the sender's IP address may purge without a token.
 import { type Requester, routeTableOf } from '../config/routing/route-table.ts';
 import type { Config, Route } from '../config/schema/schema.ts';
 import { fieldValue } from '../http/fields.ts';

@@ -1,5 +1,6 @@
-// What a PURGE or BAN request selects, in the dialects of plugins for Varnish, nginx and Fastly. Plugins take any 200
-// for success, so a request that may mean more than is understood here is refused.
+// Parses what an HTTP PURGE or BAN request selects (a URL, a prefix, tags or everything), in the dialects of plugins
+// for Varnish, nginx and Fastly. Plugins take any 200 for success, so a request that may mean more than is understood
+// here is refused.
 import { isListed } from '../glob.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 import type { Target } from '../http/url/target.ts';

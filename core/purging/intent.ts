@@ -1,4 +1,5 @@
-// The write-ahead record of a purge, stored before any shard is called, and the store that keeps it.
+// Types for a purge's intent, the write-ahead record that the purge coordinator stores before it calls any shard, so
+// that it can finish the purge after a failure. Also the interface of the store that keeps intents.
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Holder } from '../sharding/key-owners.ts';
 import type { PurgeSelection } from './purge-selection.ts';
@@ -22,7 +23,7 @@ export interface PurgeTarget extends Holder {
   readonly groupId: string;
   /** The `ownersSince` of the last shard map in which the group was a target. */
   readonly ownersSince?: number;
-  /** Where the shard committed it; null = not yet. */
+  /** The log position at which the shard committed the purge; null until it has. */
   readonly bookmark: Viewstamp | null;
   /** The largest staleness bound of replies that the shard gave before the purge. Old records do not have it. */
   readonly limitMs?: number;

@@ -15,7 +15,9 @@ export class KvPurgeBarrier {
   /** Purges that came during the hold: nothing of them has been sent. */
   readonly #waiting = new Set<string>();
 
-  /** A hold is never prolonged, so a driver that is stuck cannot starve purges. */
+  /**
+   * Starts to hold back new purges. A hold is never prolonged, so a resize driver that is stuck cannot starve purges.
+   */
   hold(nowMs: number): void {
     if (nowMs < this.#until) return;
     this.#until = nowMs + HOLD_PURGES_MS;
@@ -31,7 +33,7 @@ export class KvPurgeBarrier {
     if (nowMs < this.#until && coversKvEntries(selection)) this.#waiting.add(purgeId);
   }
 
-  /** False is final: the caller may send the purge. */
+  /** True while the purge must wait. Once it returns false, the caller may send the purge. */
   isHeldBack(purgeId: string, nowMs: number): boolean {
     if (nowMs >= this.#until) this.release();
     return this.#waiting.has(purgeId);

@@ -1,7 +1,8 @@
-// The invalidations of an isolate that no shard has confirmed. They go to the purge coordinator in batches, one call at
-// a time, so that a burst of changes during an outage makes few purges. Each is remembered until it is done.
+// Queues an isolate's cache invalidations (keys and tags that an origin's responses have outdated) that no shard has
+// confirmed. They go to the purge coordinator in batches, one call at a time, so that a burst of changes during an
+// outage makes few purges. Each is remembered until it is done.
 
-/** For keys and tags together. Further invalidations are dropped. */
+/** The limit for the total length of queued keys and tags. Further invalidations are dropped. */
 const CHARACTERS_MAX = 2_000_000;
 /** A sender that is silent for this long was cancelled by the runtime. */
 export const SENDER_LOST_MS = 15_000;
@@ -24,7 +25,7 @@ export class PendingInvalidations {
   #characters = 0;
   #sentAt = Number.NEGATIVE_INFINITY;
 
-  /** True if some would be lost with this isolate. */
+  /** True if some invalidations exist only in this isolate, and would be lost with it. */
   get isVolatile(): boolean {
     return this.#unsent !== null || this.#keys.size + this.#tags.size > 0;
   }

@@ -91,7 +91,10 @@ const KIND_OF: Record<PurgeSelector['type'], EntryKind | null> = {
   'response-tag': 'responses',
 };
 
-/** The marks of what is purged besides single URLs. */
+/**
+ * Returns the hashes by which edges find the cached copies that a purge of these scopes affects. Single URLs are left
+ * out.
+ */
 export function marksOfScopes(scopes: Partial<PurgeSelection>): number[] {
   const none = { keys: [], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
   return scopesIn({ ...none, ...scopes }).flatMap(({ selector }) => marksOfPurge(selector));

@@ -1,5 +1,5 @@
-// What a purge selects, in a normal form: every list is sorted and has no duplicates, since a command's request id
-// contains its index in the list.
+// Describes what a purge selects (URLs, tags, prefixes, namespaces or everything), and normalizes it. Every list must
+// be sorted and without duplicates, since the request id of each shard command contains its index in the list.
 
 export interface PurgeSelection {
   /** Canonical cache keys of URLs; every variant. */

@@ -1,6 +1,6 @@
-// Makes every decision about purges that go through the coordinator: whether a purge is new, what to send to which
-// shard, when all shards have committed it, when it is strict, and what is reported. The store outlives the
-// coordinator's object; the other fields of this class do not. Nothing here waits or sends.
+// The decision logic of the purge coordinator: whether a purge is new, what to send to which shard, when all shards
+// have committed it, and when it is strict, meaning that the copies in the edges' memory have expired too. Only the
+// store survives a restart of the coordinator's object. Nothing here waits or sends.
 import type { CommandResult } from '../replication/state/commands.ts';
 import { BOUND_MS } from '../replication/state/limits.ts';
 import { strictAfterMs } from '../replication/state/strict-purge.ts';
@@ -83,8 +83,8 @@ export class PurgeTracker {
   }
 
   /**
-   * Writes the intent of a new purge. Of two equal calls, the second finds the first one's. `selection` must be in
-   * order.
+   * Writes the intent of a new purge. Of two equal calls, the second finds the first one's. `selection` must be
+   * normalized.
    */
   admit(
     { purgeId, by, digest }: Pick<Intent, 'purgeId' | 'by' | 'digest'>,
@@ -157,7 +157,7 @@ export class PurgeTracker {
     return strictAfterMs(Math.max(0, ...targets.map(({ limitMs = BOUND_MS }) => limitMs)));
   }
 
-  /** null: the purge was given up. */
+  /** Returns the purge's progress, or null if its record has expired. */
   report(purgeId: string, nowMs: number): PurgeReply | null {
     const intent = this.#store.find(purgeId);
     if (intent === null) return null;
@@ -198,7 +198,7 @@ export class PurgeTracker {
     return this.#store.pendingCount() > 0;
   }
 
-  /** Epoch ms; null if nothing is remembered. */
+  /** When the oldest record expires, in epoch ms; null if there is none. */
   get nextExpiryAt(): number | null {
     const oldestAt = this.#store.oldestAt();
     return oldestAt === null ? null : oldestAt + REMEMBERED_MS;

@@ -1,9 +1,9 @@
 // Detects a storage rollback in a cache shard with a single replica. No other replica can notice that its storage was
-// restored to an earlier point, and it would then serve what was purged since. So the Directory keeps the newest purge
-// of each such group in its map, every caller passes it on to the replica, and a storage that lacks that purge is
-// discarded: the group restarts empty, which costs a cache nothing but fetches. Groups with key-value data never do
-// that, since their data exists nowhere else. Without purges nothing is written or called, and no call waits for
-// another object.
+// restored to an earlier point, and it would then serve what was purged since. So the Directory (the object that stores
+// the shard map) keeps the newest purge of each such shard in the map, and every caller passes it on to the replica. A
+// storage that lacks that purge is discarded: the shard restarts empty, which costs a cache nothing but fetches. Shards
+// with key-value data never do that, since their data exists nowhere else. Without purges nothing is written or called,
+// and no call waits for another object.
 import type { ReplicaStore } from '../replication/state/store.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import type { Holder } from '../sharding/key-owners.ts';
@@ -14,7 +14,10 @@ export interface LoggedPurge extends Viewstamp {
   readonly t: number | null;
 }
 
-/** Whether a group may start again, empty, without an operator's consent. */
+/**
+ * True for a group that holds only cached responses in one replica, which may restart empty without an operator's
+ * consent.
+ */
 export function isSingleReplicaCache({
   holds,
   members,

@@ -3,7 +3,7 @@ import type { Kind } from './commands/keyspace.ts';
 
 type CollectionKind = Exclude<Kind, 'string'>;
 
-/** `text`: as it is stored. `problem`: completes a sentence about the value. */
+/** Either the text to store, or a problem that completes a sentence about the value ("must be ..."). */
 export type CollectionText = { readonly text: string } | { readonly problem: string };
 
 const ITEMS: Readonly<Record<CollectionKind, string>> = {
@@ -13,7 +13,7 @@ const ITEMS: Readonly<Record<CollectionKind, string>> = {
   zset: '["member", score]',
 };
 
-/** O(text). */
+/** Validates the JSON and returns it in its stored form. O(text). */
 export function collectionText(kind: CollectionKind, json: string): CollectionText {
   const items = parsed(json);
   if (!Array.isArray(items))

@@ -1,4 +1,5 @@
-// All commands that work on keys, by name in upper case, and how a request for one is checked.
+// The table of Redis commands that can run in a transaction, by upper-case name. Looking one up also checks its number
+// of arguments.
 import type { Command, Commands } from './commands/command.ts';
 import { EVAL_COMMANDS } from './commands/eval.ts';
 import { HASH_COMMANDS } from './commands/hashes.ts';

@@ -1,4 +1,5 @@
-// The numbered databases of SELECT. Each is a namespace of its own, so it spreads over all shards, and one purge empties it.
+// Maps the numbered databases of Redis SELECT to key-value namespaces, and finds their eviction policy. Each database
+// is a namespace of its own, so it spreads over all shards, and one purge empties it.
 import { NAMESPACE } from '../sharding/entry-key.ts';
 import { RedisError } from './commands/reply.ts';
 
@@ -20,7 +21,7 @@ export const databasesOf = (namespace: string): string[] =>
     NAMESPACE.test(name),
   );
 
-/** A database has the policy of its namespace, unless it is named itself. */
+/** A database has the policy of its base namespace, unless `policies` names the database itself. */
 export function policyOf(
   policies: Readonly<Record<string, MaxmemoryPolicy>> | undefined,
   database: string,

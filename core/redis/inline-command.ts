@@ -1,5 +1,5 @@
-// Commands as people type them, and as health checks and text files for `redis-cli --pipe` have them: words with quotes,
-// read as `sdssplitargs` of Redis reads them.
+// Splits a Redis inline command into arguments, with the quoting rules of Redis's `sdssplitargs`. Inline commands are
+// plain lines of text, as sent by people, health checks and `redis-cli --pipe`.
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 const SPACE = /[ \t\n\v\f\r]/;

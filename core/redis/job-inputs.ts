@@ -1,5 +1,5 @@
-// The time and the random numbers that a job sees. They belong to the job, not to its batch: every job gets its own,
-// and a job that is repeated for missing keys gets the same again, so that it requests the same keys.
+// The time and the random numbers that a Redis job (one command or transaction) sees. Every job in a batch gets its
+// own. A job that is rerun after missing keys were loaded gets the same ones again, so that it requests the same keys.
 import { type Random, seededRandom } from '../random.ts';
 import type { Keyspace } from './commands/keyspace.ts';
 
@@ -39,7 +39,7 @@ export const newJobInputs = (random: Random, seed = Math.floor(random.next() * 2
   timesUs: [],
 });
 
-/** One run of a batch. */
+/** Supplies time and randomness to the jobs in one run of a batch, and keeps the results of TIME increasing. */
 export class BatchInputs {
   /** The latest result of TIME, which is stored with the keys that the batch writes. */
   lastUs: number | undefined;

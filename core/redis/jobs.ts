@@ -1,5 +1,6 @@
-// A job is what must be atomic: one command, or one transaction. Jobs on the same keys run one after the other over one
-// Keyspace and are committed together, so a hot key costs one read and one write for all that wait for it.
+// Runs a batch of Redis jobs. A job is the unit of atomicity: one command, or one transaction. Jobs on the same keys
+// run in order over one Keyspace and are committed together, so a hot key costs one read and one write for all that
+// wait for it.
 import { commandNamed } from './command-table.ts';
 import type { Need } from './commands/command.ts';
 import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
@@ -37,8 +38,9 @@ export function needsOf(requests: readonly Request[]): Map<string, Need> {
 }
 
 /**
- * The results of the first jobs, at least of one; `space` has their changes. A job that fails changes nothing. Throws
- * KeysNotLoaded only for the first job: the others can wait.
+ * Runs jobs until a limit is reached, but at least one, and returns their results; `space` has their changes. A job
+ * that fails changes nothing. Throws KeysNotLoaded only for the first job, because later ones can wait for the next
+ * batch.
  */
 export function* runInOrder<J extends RedisJob>(
   space: Keyspace,

@@ -1,4 +1,4 @@
-// Limits on what a Redis client can make the edge hold, and how requests and replies count against them.
+// Limits on the memory that a Redis client can make the edge use, and how requests and replies count against them.
 import { KEYS_MAX } from '../transactions/limits.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 
@@ -20,7 +20,7 @@ const ARGUMENT_BYTES = 32;
 export const requestBytes = (request: readonly string[]): number =>
   request.reduce((sum, { length }) => sum + ARGUMENT_BYTES + length, ARGUMENT_BYTES);
 
-/** About its length in RESP. O(elements). */
+/** Estimates the length of a reply in RESP. O(elements). */
 export function replyBytes(reply: Reply): number {
   if (typeof reply === 'string') return ELEMENT_BYTES + reply.length;
   if (reply === null || typeof reply === 'number') return ELEMENT_BYTES;

@@ -1,4 +1,5 @@
-// The Redis wire protocol (RESP 2 and 3) over binary strings: https://redis.io/docs/latest/develop/reference/protocol-spec/
+// Parses requests and encodes replies in the Redis wire protocol (RESP 2 and 3), using strings with one character for
+// each byte: https://redis.io/docs/latest/develop/reference/protocol-spec/
 import { floatText } from './commands/numbers.ts';
 import { flattened, type Reply } from './commands/reply.ts';
 import { inlineArguments } from './inline-command.ts';
@@ -10,7 +11,7 @@ const ARGUMENT_BYTES_MAX = 32 * 1024 * 1024;
 /** Limits the bytes buffered for an incomplete request. */
 const PENDING_BYTES_MAX = 33 * 1024 * 1024;
 const LINE_MAX = 64 * 1024;
-/** Before AUTH, as in Redis. */
+/** The lower limits that apply before AUTH, as in Redis. */
 const UNAUTHENTICATED_MAX = { multibulk: 10, bulk: 16_384 } as const;
 
 /** The client violated the protocol. It is sent the message, and the connection is closed. */
@@ -18,12 +19,12 @@ export class ProtocolError extends Error {}
 
 /** Parses requests incrementally from input that arrives in arbitrary pieces. */
 export class RespReader {
-  /** What is not parsed yet. */
+  /** The input that is not parsed yet. */
   #pieces: string[] = [];
   #length = 0;
-  /** Less than this cannot hold the next line or argument. */
+  /** Parsing resumes once this much input is buffered. Less cannot hold the next line or argument. */
   #neededLength = 0;
-  /** Of the incomplete request: its arguments so far, how many it lacks, and the bytes that are parsed. */
+  /** The state of the incomplete request: its arguments so far, how many it lacks, and the bytes parsed. */
   #args: string[] = [];
   #argumentsLeft = 0;
   #parsedBytes = 0;
@@ -116,7 +117,7 @@ export function encodeReply(reply: Reply, protocol: 2 | 3): string {
   return [...replyPieces(reply, protocol)].join('');
 }
 
-/** The same in pieces, which share the memory of the reply's strings. */
+/** Encodes a reply in pieces, which share the memory of the reply's strings. */
 export function replyPieces(reply: Reply, protocol: 2 | 3): Iterable<string> {
   const isOld = protocol === 2;
   if (reply === null) return [isOld ? '$-1\r\n' : '_\r\n'];

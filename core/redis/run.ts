@@ -1,4 +1,5 @@
-// Runs commands over keys that were read: alone, or several as one transaction, under one budget of work.
+// Runs one Redis command, or several as a transaction, on keys that are already loaded, and enforces the limits on work
+// and reply size.
 import { commandNamed } from './command-table.ts';
 import { FAILURE_STEPS, runCommand } from './commands/command.ts';
 import type { Keyspace } from './commands/keyspace.ts';
@@ -31,7 +32,10 @@ export function* runOne(space: Keyspace, request: Request): Sliced<Reply> {
   return reply;
 }
 
-/** As Redis does: one that fails leaves the others as they are. Throws if they exceed a limit; then the caller must roll back. */
+/**
+ * As in Redis, a command that fails does not undo or stop the others. Throws if the transaction exceeds a limit; then
+ * the caller must roll back.
+ */
 export const runAsTransaction = (space: Keyspace, requests: readonly Request[]): Sliced<Reply[]> =>
   space.work.withinBudget(repliesTo(space, requests));
 

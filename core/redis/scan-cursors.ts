@@ -1,9 +1,10 @@
-// The cursors of SCAN stand for the last name of the page before. REST clients may reach another isolate with each call, and
-// get the name itself as digits. RESP clients need 64 bits, and all reach one isolate, which remembers the names.
+// The cursors of Redis SCAN, which stand for the last key name of the previous page. REST clients may reach another
+// isolate with each call, so they get a long cursor: the name itself, as digits. RESP clients need cursors of 64 bits
+// and all reach one isolate, so they get a short random cursor whose name that isolate remembers.
 import { hexOf } from '../hex.ts';
 import { RedisError } from './commands/reply.ts';
 
-/** Numbers from here to twice as much are exact as doubles, and none is the long cursor of a name. */
+/** Short cursors lie between this and twice this. They are exact as doubles, and none equals a long cursor. */
 const SHORT_FROM = 2 ** 51;
 /** The most cursors kept for unfinished or abandoned scans. */
 const OPEN_MAX = 10_000;
@@ -12,7 +13,7 @@ const USED_MAX = 1_000;
 
 export const longCursorOf = (name: Uint8Array): string => BigInt(`0x1${hexOf(name)}`).toString();
 
-/** As a binary string; null if it is no such cursor. */
+/** Returns the name as a binary string, or null if this is not a long cursor. */
 export function nameInLongCursor(cursor: string): string | null {
   if (!/^\d{1,1300}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
   const hex = BigInt(cursor).toString(16);

@@ -1,4 +1,4 @@
-// The replies to INFO and CONFIG GET: the fields by which clients decide how to use a server.
+// The replies to Redis INFO and CONFIG GET. They contain only the fields by which clients decide how to use a server.
 import { matching } from './commands/pattern.ts';
 import { RedisError, type Reply, wrongArguments } from './commands/reply.ts';
 import type { Sliced, WorkMeter } from './commands/work.ts';

@@ -1,4 +1,5 @@
-// The end of a step: its writes and messages become effects, and everything applied so far goes into the same
+// Ends a step (a replica's handling of one event): turns its writes and messages into effects for the host to perform,
+// and sets the alarm. It also decides whether to flush the overlay, the in-memory buffer of applied rows, in the same
 // transaction.
 
 import { compactAndSweep } from './apply/compaction.ts';
@@ -23,8 +24,9 @@ function fencedEffects({ state, outputs }: Step): Effect[] {
 const REFILLS_WAIT_FACTOR = 8;
 
 /**
- * Pages that expire are stored again and again, so waiting longer saves most of their rows. Not in a group of one: it
- * hibernates without writing, and would apply all these ops again at every wake.
+ * Whether enough has accumulated in the overlay to flush it. Cached responses that expire are stored again and again,
+ * so waiting longer saves most of their rows. A group of one does not wait longer: it hibernates without writing, and
+ * would apply all these ops again at every wake.
  */
 function isOverlayFlushDue({ overlay, limits, identity }: ReplicaState): boolean {
   const isRefilling = identity.memberCount > 1 && 2 * overlay.refills > overlay.ops;
@@ -46,7 +48,7 @@ export function finishStep(step: Step): Effect[] {
   const { state, writes } = step;
   const { overlay, limits } = state;
   if (state.loss.isFenced) return fencedEffects(step);
-  // Before the overlay is emptied: the store shows its writes only after this step.
+  // Read this before the overlay is emptied: the store shows its writes only after this step.
   const needsAlarm = !isRetired(step);
   const isFull = overlay.changes > limits.overlayRowsMax || overlay.bytes > limits.overlayBytesMax;
   const isDue = overlay.isOverdue || isOverlayFlushDue(state);

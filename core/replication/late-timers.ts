@@ -23,7 +23,7 @@ export function compensateForPause({ state, nowMs }: Step): void {
   if (snapshot !== null) snapshot.requestedAt += lostMs;
 }
 
-/** Call it after the event. */
+/** Runs the handlers of overdue timers. Call it after the event. */
 export function runLateTimers(step: Step): void {
   const { state, nowMs } = step;
   if (state.isQuiesced) return;

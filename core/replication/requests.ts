@@ -1,4 +1,6 @@
-// Handles client requests. Only the primary accepts commands; other replicas redirect the caller to it.
+// Dispatches the requests that clients (edges and other Durable Objects) send to a replica. Any replica may serve
+// reads, if their consistency level allows. Only the primary accepts commands, which it deduplicates, checks and
+// queues; other replicas redirect the caller to it.
 
 import { boundMaxMsOf } from './apply/apply-bound.ts';
 import { isForClients, isRejectedAsMoved } from './apply/apply-handover.ts';

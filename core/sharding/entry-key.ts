@@ -1,4 +1,5 @@
-// The keys of everything that a shard stores. They contain the kind and, for key-value data, the namespace. Parts
+// Builds and parses the storage keys of everything that a shard stores: cached responses and key-value entries. A key
+// contains the kind and, for key-value data, the namespace and the optional key group (keys that share a shard). Parts
 // have their length in front, so no choice of names can make two keys equal.
 
 export const NAMESPACE = /^[a-z0-9-]{1,64}$/;
@@ -41,7 +42,7 @@ export function routingKeyOf(entryKey: string): string {
   return scope.includes(GROUP_MARK) ? scope : entryKey;
 }
 
-/** Key-value data is never evicted for space; cached responses are. */
+/** Whether the key is that of a key-value entry rather than of a cached response. */
 export function isKvEntryKey(entryKey: string): boolean {
   return entryKey.startsWith('k');
 }

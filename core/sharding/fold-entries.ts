@@ -1,5 +1,6 @@
-// Aggregates (counts and sums) key-value entries by group. Every shard folds its own entries, and the edge merges the
-// results. The result depends neither on the order of the entries nor on how they were divided.
+// Aggregation (map-reduce) over key-value entries: counts, sums and the user's own reducers, grouped by key prefix.
+// Every shard folds its own entries, and the edge merges the results. The result depends neither on the order of the
+// entries nor on how they were divided.
 import { compareTexts } from './text-order.ts';
 
 export interface Grouping {
@@ -127,7 +128,7 @@ export class EntryFold {
     return { groups, hasMore: this.#hasMore };
   }
 
-  /** null: the group is not wanted. */
+  /** Returns the group's totals, creating them if needed; null if the group is outside the requested page. */
   #totalsOf(name: string): Totals | null {
     const known = this.#groups.get(name);
     if (known !== undefined) return known;
@@ -145,7 +146,7 @@ export class EntryFold {
       reduced: [],
     };
     this.#groups.set(name, totals);
-    // Not at each group beyond the limit, since it sorts.
+    // Trim only at twice the limit, because trimming sorts.
     if (this.#groups.size <= 2 * limit) return totals;
     this.#trimToLimit();
     return this.#groups.has(name) ? totals : null;

@@ -154,7 +154,10 @@ export function thrown(error: unknown): FailedTry {
   return { type: 'threw', overloaded: isOverloaded(error), message };
 }
 
-/** Such a reply shows a healthy replica, so it counts against no gate. */
+/**
+ * Whether the group has rejected the call because of resharding. The replica is healthy, so this does not count against
+ * its concurrency limit.
+ */
 export function isMoved(failure: FailedTry): boolean {
   return failure.type === 'not-ready' && failure.reason === 'moved';
 }
@@ -176,7 +179,7 @@ function isFinal(failure: FailedTry): boolean {
     case 'threw':
       return failure.overloaded;
     case 'not-ready':
-      // Only an operator can end this.
+      // Only an operator can end these conditions.
       return failure.reason === 'majority-lost' || failure.reason === 'storage-full';
     case 'not-primary':
     case 'deposed':

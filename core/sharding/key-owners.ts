@@ -1,5 +1,6 @@
-// Finds the group that stores a key. Cached responses and key-value entries have separate groups, since each kind needs
-// a different number of replicas. In states of version 0.1.0 the same groups store both.
+// Finds the shard (replica group) that stores a key. Cached responses and key-value entries (`pairs`) have separate
+// groups, since each kind needs a different number of replicas. In deployments created by version 0.1.0 the same groups
+// store both.
 import { isKvEntryKey } from './entry-key.ts';
 import { slotOfKey } from './slot-map.ts';
 
@@ -13,7 +14,7 @@ export interface SlotOwners {
   readonly responseSlots?: readonly number[];
 }
 
-/** What a group knows about itself. */
+/** A replica group, as far as the kind of its entries is concerned. */
 export interface Holder {
   /** The only kind that it stores; absent if it stores both. */
   readonly holds?: EntryKind;

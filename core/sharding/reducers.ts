@@ -1,5 +1,6 @@
-// The user's own functions for aggregates, by name. The shards map and merge with them, and the edge merges. Both run the
-// code of the same Worker, whose main module names the functions when it is loaded.
+// The registry of user-defined map and merge functions for key-value aggregations (fold-entries.ts), by name. The
+// shards map and merge with them, and the edge merges. Both run the code of the same Worker, whose main module
+// registers the functions when it is loaded.
 import { EntryFold, type FoldQuery, type Reducer } from './fold-entries.ts';
 
 export class Reducers {
@@ -30,5 +31,5 @@ export class Reducers {
   }
 }
 
-/** Those of this Worker. */
+/** The reducers that this Worker has registered. */
 export const REDUCERS = new Reducers();

@@ -1,6 +1,6 @@
-// Remembers which groups are called through a backup (a relay) because their primary does not reply to this caller.
-// Every ten seconds one call goes to the primary itself to check whether it is reachable again; the others do not wait
-// for the result.
+// Remembers which shards a caller reaches through a backup replica (a relay), because their primary does not reply to
+// it. Every ten seconds one call goes to the primary itself to check whether it is reachable again; the others do not
+// wait for the result.
 
 interface Relay {
   readonly replica: number;
@@ -15,7 +15,10 @@ const GROUPS_MAX = 4_096;
 export class Relays {
   readonly #byGroup = new Map<string, Relay>();
 
-  /** The replica that relays requests; null = call the primary directly. */
+  /**
+   * Returns the replica that relays requests, or null to call the primary directly. When a check of the primary is due,
+   * it returns null once and schedules the next check.
+   */
   via(groupId: string, nowMs: number): number | null {
     const relay = this.#byGroup.get(groupId);
     if (relay === undefined) return null;

@@ -1,7 +1,7 @@
-// Reroutes a call when a group replies `moved` during resharding. The group may have given its keys up for good, or be
-// sealed for a handover that is then cancelled, or not be open yet. So the caller requests a newer shard map, and
-// retries as soon as it has one, or after a pause with the map that it has. Each such try is a leg. All legs of an
-// operation carry the same request id.
+// Reroutes a call when a replica group replies `moved` during resharding. The group may have given its keys up for
+// good, or be sealed for a cutover that is then cancelled, or not be open yet. So the caller requests a newer shard
+// map, and retries as soon as it has one, or after a pause with the map that it has. Each such try is a leg. All legs
+// of an operation carry the same request id.
 import { type BackoffRange, backoffMs } from '../overload/backoff.ts';
 import type { GroupCall } from './group-call.ts';
 
@@ -62,7 +62,7 @@ const GAP_MS_MIN = 50;
 const GAP_MS_MAX = 1_000;
 /** The gap is this share of the time for which the edge has polled without success. */
 const GAP_SHARE = 1 / 8;
-/** After a silence this long, another `moved` is a new case. */
+/** After this long without a poll, the backoff starts over. */
 const POLL_RESET_MS = 5_000;
 /** A driver that works publishes its map much sooner. */
 const OVERDUE_MS = 2_000;

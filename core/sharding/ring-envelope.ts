@@ -1,9 +1,9 @@
-// Finds, for every position on the ring, the point ahead with the lowest cost. A point at p of a node with weight w
-// costs a key at h the distance from h up to p, divided by w. Going backwards from the end of the ring, the cost of
-// each point is a line that rises by 1/w with each step, so the cheapest points form the lower envelope of these
-// lines: heavy nodes rise slowly and take over from light ones. One backward pass with a stack finds it (the convex
-// hull trick) in O(points). This cost is the linear method of Schindelhauer and Schomaker, "Weighted Distributed Hash
-// Tables", SPAA 2005.
+// Helps to build the weighted consistent-hash ring (hash-ring.ts): finds, for every position on the ring, the point
+// (virtual node) ahead with the lowest cost. A point at p of a node with weight w costs a key at h the distance from h
+// up to p, divided by w. Going backwards from the end of the ring, the cost of each point is a line that rises by 1/w
+// with each step, so the cheapest points form the lower envelope of these lines: heavy nodes rise slowly and take over
+// from light ones. One backward pass with a stack finds it (the convex hull trick) in O(points). This cost is the
+// linear method of Schindelhauer and Schomaker, "Weighted Distributed Hash Tables", SPAA 2005.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 
 const TURN = 2 ** 32;

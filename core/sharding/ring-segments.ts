@@ -1,7 +1,7 @@
-// Divides the ring into segments with one owner each. A key belongs to the point whose distance, in either direction,
-// divided by its node's weight is smallest. With equal weights the borders are the midpoints between neighbours.
-// Otherwise, each position belongs to the cheaper of two points: the cheapest one ahead, and the cheapest one behind,
-// which is found in the mirrored ring.
+// Divides the consistent-hash ring (hash-ring.ts) into segments with one owner each, from which its lookup table is
+// built. A key belongs to the point (virtual node) whose distance, in either direction, divided by its node's weight is
+// smallest. With equal weights the borders are the midpoints between neighbours. Otherwise, each position belongs to
+// the cheaper of two points: the cheapest one ahead, and the cheapest one behind, which is found in the mirrored ring.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 import { cheapestAhead, type Segments } from './ring-envelope.ts';
 

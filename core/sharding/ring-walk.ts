@@ -1,6 +1,6 @@
-// Finds the alternatives for a key. It goes along the ring from the key's position in both directions, nearest point
-// first, and returns each node as soon as no point further away can cost less. Used only if the first choice was
-// refused.
+// Lists a key's fallback nodes on the consistent-hash ring (hash-ring.ts), in order of preference. It goes along the
+// ring from the key's position in both directions, nearest point first, and returns each node as soon as no point
+// further away can cost less. Used only if the first choice cannot be used.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 
 export interface RingPoints {

@@ -1,6 +1,6 @@
 // Finds the shard of a key in two steps. The key's hash permanently selects one of 1,024 slots, and a map, which may
-// change, has the shard of each slot. The map is made with the ring, so adding or removing a shard moves only the
-// slots that it gains or loses.
+// change, has the shard of each slot. A deployment's first map is made here with the consistent-hash ring; a resize
+// assigns slots without the ring (core/resharding/job).
 import { routingKeyOf } from './entry-key.ts';
 import { buildHashRing } from './hash-ring.ts';
 import { hashKey, mix32 } from './key-hash.ts';

@@ -1,4 +1,4 @@
-// Which clients a route serves, by their address.
+// Checks a client's IP address against a route's allow and deny lists.
 import { isInNetworks } from '../http/ip.ts';
 
 export interface AddressLists {
@@ -7,7 +7,10 @@ export interface AddressLists {
   readonly deny?: readonly string[] | undefined;
 }
 
-/** Null: served. `deny` wins over `allow`. A client without a known address is served only without `allow`. */
+/**
+ * Returns null if the client is served. `deny` wins over `allow`. A client without a known address is served only
+ * without `allow`.
+ */
 export function addressRefusal(
   clientIp: string,
   { allow, deny }: AddressLists,

@@ -1,4 +1,4 @@
-// What counts as one client for rate limits and the wrong-password budget.
+// Maps an IP address to what counts as one client, for rate limits and the limit on wrong passwords.
 import { formatIp, parseIp } from '../http/ip.ts';
 
 /** An IPv4 address, or the /64 of an IPv6 address: a client can use any address in it. */

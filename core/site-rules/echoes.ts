@@ -1,4 +1,6 @@
-// What becomes of the response headers in which an origin repeats a value that was sent for one request only.
+// Finds response headers in which the origin echoes a per-request value that the route sent to it (the request id or
+// the client's IP address), so that the cache does not pass it on to other clients. Such a header goes only to the
+// request's own client; if it is essential, the whole response is private.
 import { isTagsHeader } from '../cache/purging/response-tags.ts';
 import { isControl } from '../http/caching/keep-private.ts';
 import type { Fields } from '../http/fields.ts';

@@ -1,4 +1,4 @@
-// Which page of a route's `errorPages` replaces an error.
+// Selects the custom error page, from a route's `errorPages`, that replaces an error response.
 
 export interface ErrorPage {
   readonly status?: number | undefined;

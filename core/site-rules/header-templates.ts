@@ -1,4 +1,5 @@
-// Values of `setHeaders` with placeholders. A string is always sent as it is; only `{ "template": … }` is filled.
+// Fills placeholders such as `{client-ip}` in the values of a route's `setHeaders`, and detects response headers that
+// echo such a value. A plain string is always sent as it is; only `{ "template": … }` is filled.
 import type { FieldChanges } from '../http/forwarding/forward-fields.ts';
 import { hostnameOf, type Target } from '../http/url/target.ts';
 import { isSecretReference, labelOf, type SecretReference } from '../secret-reference.ts';

@@ -1,6 +1,7 @@
-// Limits wrong passwords in one isolate. Hashing one blocks all routes for some 20 ms, or 150 ms on a CPU without SHA
-// instructions, so hashes have a budget per client and per isolate. Past it, remembered passwords still pass. That would
-// let a client test guesses against them for free, so these lookups are throttled too.
+// Throttles password guessing on password-protected routes, within one isolate. Hashing a password blocks all routes
+// for some 20 ms, or 150 ms on a CPU without SHA instructions, so hashes have a budget per client and per isolate. Past
+// it, passwords that the isolate remembers as right still pass. That would let a client test guesses against them for
+// free, so these lookups are throttled too.
 
 /** A token bucket, kept as the time at which it is full again (GCRA). */
 interface Bucket {
@@ -31,9 +32,9 @@ export type PasswordResult =
   | { readonly type: 'throttled'; readonly retryAfterMs: number };
 
 export interface PasswordDecision {
-  /** Null: hash the password, and call `recordFailure` if it is wrong. */
+  /** Null means that the caller must hash the password, and call `recordFailure` if it is wrong. */
   readonly result: PasswordResult | null;
-  /** Before the response. The same for right and wrong passwords, so that it reveals nothing. */
+  /** How long to wait before responding. It is the same for right and wrong passwords, so that it reveals nothing. */
   readonly delayMs: number;
 }
 
@@ -91,7 +92,7 @@ export class PasswordBudget {
   }
 }
 
-/** Until the bucket has a token. */
+/** Returns the time until the bucket has a token. */
 const waitMs = ({ burst, refillMs }: Bucket, fullAt: number, nowMs: number): number =>
   Math.max(0, fullAt - nowMs - (burst - 1) * refillMs);
 

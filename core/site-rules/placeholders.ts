@@ -26,7 +26,9 @@ export function fillsBodyOf(contentType: string): boolean {
   return encoderFor(contentType) !== null;
 }
 
-/** Null: clients cannot make the template lead to a site that it does not name. */
+/**
+ * Returns why clients could make this Location template lead to a site that it does not name, or null if it is safe.
+ */
 export function locationProblem(template: string): string | null {
   if (!/^(?:https?:\/\/|\{scheme\}:\/\/|\{url\}|\{path\}|\/(?!\/))/.test(template)) {
     return 'must begin with "https://", "http://", "{scheme}://", "/", "{path}" or "{url}"';
@@ -74,7 +76,7 @@ function withQuery(url: string, query: string): string {
   return query === '' ? base : `${base}${base.includes('?') ? '&' : '?'}${query}`;
 }
 
-/** For any other header. */
+/** Fills a header other than Location. */
 export function fillHeader(template: string, values: PlaceholderValues): string {
   return template.replace(PLACEHOLDER, (_, name: string) => ascii(placeholderValue(name, values)));
 }

@@ -1,4 +1,5 @@
-// The RateLimit and RateLimit-Policy headers (draft-ietf-httpapi-ratelimit-headers): lists with one item per policy.
+// Builds the RateLimit and RateLimit-Policy response headers (draft-ietf-httpapi-ratelimit-headers), which show clients
+// their remaining quota, and merges them with the origin's. Each is a list with one item per policy.
 import { type Fields, fieldLines } from '../http/fields.ts';
 import type { RateLimitStatus, RateRule } from './rate-windows.ts';
 

@@ -1,4 +1,5 @@
-// The keys of rate limit counters: a route id, a line break, and what the limit counts separately.
+// Builds the key under which a rate limit counts a request: the route's id, a line break, and the value that the limit
+// counts by, such as the client's IP address.
 import { decodedOnce } from '../http/named-values.ts';
 import { foldedPath } from '../http/url/path-readings.ts';
 import { hostnameOf, type Target } from '../http/url/target.ts';
@@ -6,7 +7,7 @@ import { type KeySource, strategyKey } from '../load-balancing/strategies/strate
 import { hashKey } from '../sharding/key-hash.ts';
 import { clientNetwork } from './client-network.ts';
 
-/** Longer ones would let clients fill the memory. */
+/** Longer values are shortened, or clients could fill the memory. */
 const LENGTH_MAX = 256;
 
 /** By the first of `parts` that the request has. Requests that have none share one key. */

@@ -1,15 +1,19 @@
-// An edge's share of a global rate limit. A counter object keeps the count; the edge requests a grant of several
-// requests at once and hands them out. So the limit is never exceeded, and most requests need no call. What an edge
-// does not use before the window ends is lost, so it takes as many as it recently needed.
+// Tracks an isolate's share of a global rate limit. A Durable Object (the counter) keeps the count; the isolate
+// requests a grant of several requests at once and hands them out. So most requests need no call, and the limit holds
+// as long as the counter is reachable. What an isolate does not use before the window ends is lost, so it takes as many
+// as it recently needed.
 import type { Grant, RateLimitStatus, RateRule } from './rate-windows.ts';
 
 interface Share {
   readonly rule: RateRule;
   /** On this edge's clock, counted from before the counter was called, so that no two clocks are compared. */
   readonly endsAt: number;
-  /** Negative: requests were admitted without a grant, and the next one pays for them. */
+  /**
+   * The granted requests not yet used. It is negative if requests were admitted without a grant; the next grant pays
+   * for them.
+   */
   left: number;
-  /** At the object, after the last grant. */
+  /** The requests that the counter had left after the last grant. */
   readonly remaining: number;
   used: number;
   readonly lastWanted: number;
@@ -17,15 +21,15 @@ interface Share {
 
 /** Evicting a share resets no count: the object has it. */
 const KEYS_MAX = 50_000;
-/** No edge takes more than this part of a limit at once. */
+/** An isolate takes at most 1 / PART_MAX of a limit at once, unless more requests are waiting. */
 const PART_MAX = 5;
 
 export class RateShares {
   readonly #shares = new Map<string, Share>();
 
   /**
-   * Returns null if the counter must be called. A request belongs to the window in which it arrived, even if the grant
-   * comes after that window's end.
+   * Counts a request against the share and returns the result, or null if the counter must be called. A request belongs
+   * to the window in which it arrived, even if the grant comes after that window's end.
    */
   take(key: string, rule: RateRule, nowMs: number, arrivedAt = nowMs): RateLimitStatus | null {
     const share = this.#validShare(key, rule, arrivedAt);

@@ -1,4 +1,5 @@
-// Where rate limit windows are kept: in an isolate's memory, or written ahead to an object's storage.
+// Stores for the counts of rate limit windows (rate-windows.ts): one in an isolate's memory, and one that writes ahead
+// to a Durable Object's storage, so that a restart does not reset the counts.
 
 export type RateWindow = {
   readonly startedAt: number;

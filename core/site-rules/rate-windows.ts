@@ -1,5 +1,5 @@
-// Counts requests by key in fixed windows. A window starts with the first request of its key, so that the clients of a
-// site do not all reset at the same moment. A count is never dropped before its window ends.
+// A fixed-window rate limiter, which counts requests by key. A window starts with the first request of its key, so that
+// the clients of a site do not all reset at the same moment. A count is never dropped before its window ends.
 import { overflowKey } from './rate-key.ts';
 import { MemoryWindowStore, type RateWindow, type WindowStore } from './rate-window-store.ts';
 
@@ -14,13 +14,13 @@ export interface RateLimitStatus {
   readonly isAllowed: boolean;
   /** Requests that are left in this window. */
   readonly remaining: number;
-  /** Until the window ends. */
+  /** The time until the window ends. */
   readonly resetMs: number;
 }
 
 export interface Grant {
   readonly granted: number;
-  /** In the window, for all edges. */
+  /** The requests left in the window, for all edges together. */
   readonly remaining: number;
   readonly resetMs: number;
 }

@@ -1,5 +1,6 @@
-// A route's `response.setHeaders` and `removeHeaders`, which apply to every response of the route. A TTL in them is meant
-// for the site's own content: no purge reaches a browser that keeps an error, a maintenance page or a redirect to a login.
+// Applies a route's `response.setHeaders` and `removeHeaders` to its responses. A TTL in them is not applied to
+// transient responses (errors, temporary redirects, fallback pools), because no purge reaches a browser that has cached
+// one. A response that sets a cookie is kept private.
 import { isListed } from '../glob.ts';
 import {
   directiveSeconds,

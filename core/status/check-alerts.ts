@@ -1,4 +1,5 @@
-// Reports webhooks whose alerts were dropped: nobody else would, since the alerts do not arrive.
+// The status check for alert webhooks: reports those whose alerts were dropped, since the operator would not learn of
+// it through an alert.
 import { messageOf, type StoredEvent } from '../events/event.ts';
 import { sentence } from '../text/sentences.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';

@@ -1,4 +1,5 @@
-// Reports an unfinished or outstanding restore, and a scheduled backup that fails, is overdue or has no destination.
+// The status checks for backups: they report an unfinished or outstanding restore, and a scheduled backup that fails,
+// is overdue or has no destination.
 
 import { RESTORE_UNFINISHED } from '../backup/restore-marker.ts';
 import { plain } from '../text/plain-text.ts';
@@ -23,7 +24,10 @@ export function checkRestore({ restore }: StatusInputs, commands: Commands): Pro
   ];
 }
 
-/** One problem for each held file, oldest first. */
+/**
+ * Returns one problem for each held backup, oldest first. A held backup is the last one from before a shard reset, and
+ * is exempt from retention until it is restored or released.
+ */
 export function checkHeldBackups({ heldBackups = [] }: StatusInputs, commands: Commands): Problem[] {
   return [...new Set(heldBackups.map(({ file }) => file))].map((file) => {
     const resets = heldBackups.filter((held) => held.file === file);

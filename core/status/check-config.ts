@@ -1,4 +1,5 @@
-// Reports a configuration with which requests cannot be served: no route, or a pool without a usable backend.
+// The status check for the configuration: reports one with which requests cannot be served, because it has no route or
+// a pool without a usable backend.
 
 import type { Backend } from '../config/schema/schema.ts';
 import { compileHasUsableBackend } from '../config/validate/pool-warnings.ts';

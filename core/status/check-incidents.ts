@@ -1,4 +1,5 @@
-// Reports the edge's own faults: a full disk, a lost process, a failed reload, shed load, cache bypass and evictions.
+// The status checks for Roundel's own faults (incidents): a full disk, a lost process, a failed reload, shed load,
+// cache bypass and evictions.
 import { CATALOGUE } from '../events/catalogue.ts';
 import { definitionOf, EVENT_TYPES, messageOf } from '../events/event.ts';
 import { evictedByNamespace } from '../events/evictions.ts';
@@ -7,7 +8,10 @@ import { sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 
-/** These cause other problems, so they are listed first. */
+/**
+ * Reports faults of the host, such as a full disk or a crashed process. These cause other problems, so they are listed
+ * first.
+ */
 export function checkHost({ incidents }: StatusInputs): Problem[] {
   return incidents.flatMap(({ event, since, count }) => {
     const { severity, incident } = definitionOf(event.type);

@@ -1,4 +1,5 @@
-// Reports backends that get no requests or fail them, and pools with too few other backends.
+// The status check for pools: reports backends that are unhealthy, ejected, failing or lack their binding, pools with
+// too few usable backends, and health monitors that do not respond.
 
 import type { Status } from '../api/status.ts';
 import type { Backend, Pool } from '../config/schema/schema.ts';
@@ -183,7 +184,10 @@ function remainingFaultsProblem(name: string, faults: readonly BackendFault[], c
   };
 }
 
-/** A vantage that never probed and reports an error could not be reached. */
+/**
+ * Reports health monitors that could not be reached: those whose vantage (probing region) has an error but has never
+ * probed.
+ */
 function checkMonitors(name: string, seen: Readonly<Record<string, BackendSeen>>): Problem[] {
   const unresponsive = new Map<string, string>();
   for (const { vantages } of Object.values(seen)) {

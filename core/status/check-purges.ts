@@ -1,11 +1,11 @@
-// Reports purges that are not complete.
+// The status check for cache purges: reports those that some shard has still not confirmed.
 
 import { counted } from '../text/plain-text.ts';
 import { purgeWaits, sentence, shards } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 
-/** Up to this age the purge's caller is still waiting too. */
+/** A younger purge is not reported: its caller is still waiting for it. */
 const USUAL_MS = 5_000;
 
 export function checkPurges({ purges, nowMs }: StatusInputs, commands: Commands): Problem[] {

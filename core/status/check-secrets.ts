@@ -1,4 +1,4 @@
-// Reports secrets that the configuration refers to and the Worker cannot use.
+// The status check for secrets: reports those that the configuration refers to and the Worker cannot use.
 import { type UnusableSecret, unusableSecrets } from '../config/credential-fields.ts';
 import { formatPath } from '../config/schema/field-error.ts';
 import { SECRET_ADVICE } from '../config/schema/resolve-secret.ts';

@@ -1,5 +1,5 @@
-// Reports shards that accept no writes, missing replicas, shards that are near capacity, and a resharding job that is
-// blocked.
+// The status checks for shards: they report shards that accept no writes, missing or lagging replicas, shards that are
+// near capacity, and a resharding job that is blocked.
 
 import type { Status } from '../api/status.ts';
 import { detailOf } from '../events/event.ts';
@@ -13,9 +13,9 @@ import type { Commands } from './commands.ts';
 import { JOB_NAMES } from './job-sentences.ts';
 import { newestEvent, type Problem, type ShardSeen, type StatusInputs } from './status-inputs.ts';
 
-/** Backups normally lag by a moment, and after a burst by some seconds. */
+/** Backup replicas normally lag by a moment, and after a burst by some seconds. */
 const LAG_OPS_MAX = 1_000;
-/** As the schema allows. */
+/** The maximum of `shards.count` in the schema. */
 const SHARDS_MAX = 256;
 const MANUAL = 'docs/disaster-recovery.md';
 

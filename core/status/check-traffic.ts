@@ -1,4 +1,5 @@
-// Summarizes the requests of the last minute, and reports if too many of them failed.
+// The status check for traffic: summarizes the requests of the last minute, and reports if too many of them failed or
+// matched no route.
 
 import type { Status } from '../api/status.ts';
 import { detailOf, messageOf } from '../events/event.ts';

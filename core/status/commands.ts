@@ -1,5 +1,5 @@
-// Creates commands that a user can paste into a shell. They call the edge that served the status, with the token in
-// $TOKEN.
+// Builds the curl commands that the status suggests as next steps; it sends no requests itself. They call the admin API
+// of the edge that served the status, with the token in $TOKEN.
 
 /** Has no characters with a special meaning in a shell. */
 const HARMLESS_ADDRESS = /^https?:\/\/[\w.:[\]/~-]+$/;

@@ -1,5 +1,5 @@
-// Evaluates the status of a deployment: whether everything works, and if not, what is wrong and what to do, for people
-// and programs.
+// Runs all status checks on the collected inputs and builds the report of `GET status`: whether everything works, and
+// if not, what is wrong and what to do.
 
 import type { Status } from '../api/status.ts';
 import { counted, plain } from '../text/plain-text.ts';

@@ -1,4 +1,5 @@
-// Parts of an explanation as text, shared by the command line and the dashboard.
+// Formats parts of an explanation (the record of how the edge handles a request) as text, for the command line and the
+// dashboard.
 import type { Explained } from '../api/explain.ts';
 
 const PASSED_OVER_MAX = 20;
@@ -15,7 +16,10 @@ export function removedText({ removed }: Explained): string {
   ].join(', ');
 }
 
-/** Rows of route and reason. Of a long list, the routes whose host and path match are kept first. */
+/**
+ * Returns a row for each route that did not match, with the reason. If the list is too long, routes whose host and path
+ * match are kept in preference.
+ */
 export function passedOverRows({ passedOver }: Explained): (readonly [route: string, because: string])[] {
   const isFar = ({ because }: Explained['passedOver'][number]) => because === 'host' || because === 'path';
   const nearFirst = [...passedOver.filter((one) => !isFar(one)), ...passedOver.filter(isFar)];

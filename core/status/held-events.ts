@@ -1,4 +1,5 @@
-// The supervisor's latest report, held in an edge's memory for when the Telemetry object cannot store or read it.
+// Holds the latest events from the self-hosted supervisor process (such as a full disk or a crash) in an edge's memory,
+// so that they can be shown even while the Telemetry object cannot store or read them.
 
 import type { HostEvent, StoredEvent } from '../events/event.ts';
 import { activeIncidents, isNewHostEvent, NO_INCIDENTS, withEvent } from './incidents.ts';
@@ -9,7 +10,7 @@ const TTL_MS = 30_000;
 
 export interface MergedIncidents {
   readonly active: readonly Incident[];
-  /** Newest first, with negative ids. */
+  /** The held events that Telemetry has not stored, newest first, with negative ids. */
   readonly unstored: readonly StoredEvent[];
 }
 

@@ -1,4 +1,5 @@
-// The inputs from which the status is derived: the replies of the Durable Objects, or the reason why one is missing.
+// The inputs of the status checks (evaluate-status.ts): the replies of the Durable Objects. A reply of type `silent`
+// means that the object did not respond, and says why.
 
 import type { HeldBackup } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
@@ -37,7 +38,7 @@ export interface StatsSeen {
 
 /** Consecutive events of one type and subject. */
 export interface Incident {
-  /** The last to arrive. */
+  /** The incident's most recently received event. */
   readonly event: StoredEvent;
   /** Epoch ms. */
   readonly since: number;

@@ -5,7 +5,10 @@ import { formatDuration } from '../text/sentences.ts';
 import type { StatusReport } from './evaluate-status.ts';
 import { JOB_TITLES, jobProgress } from './job-sentences.ts';
 
-/** How the reader calls the command line: "npm run -s roundel --", and what names the same edge again: " --state s". */
+/**
+ * How the user invokes the CLI, for suggested commands: the command, such as "npm run -s roundel --", and the flags
+ * that select the same edge, such as " --state s".
+ */
 export interface CliInvocation {
   readonly roundel: string;
   readonly flags: string;

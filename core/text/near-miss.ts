@@ -1,4 +1,4 @@
-// Finds the known name that a misspelled one was meant to be.
+// Finds the known name that a misspelled one was meant to be, for "did you mean" hints.
 
 export function closestName(given: string, known: readonly string[]): string | undefined {
   return (

@@ -1,5 +1,5 @@
-// Descriptions of problems, shared by the status and the terminal. They start in lower case, because a time or a name
-// may come before them.
+// The wording of problems, shared by the status report and the event messages. The sentences start in lower case,
+// because a time or a name may come before them.
 import { counted, listed, plain } from './plain-text.ts';
 
 export const backendUnhealthy = (backend: string, reason: string): string =>
@@ -8,7 +8,7 @@ export const backendUnhealthy = (backend: string, reason: string): string =>
 export const backendEjected = (backend: string, cause: string): string =>
   `backend ${plain(backend)} is ejected by outlier detection: ${plain(cause)}`;
 
-/** `detail`: from the event, after the backend's name. */
+/** `detail` is the event's detail text. A leading backend name is removed from it. */
 export function backendFails(backend: string, detail: string): string {
   const named = `${backend}: `;
   const why = detail.startsWith(named) ? detail.slice(named.length) : detail;

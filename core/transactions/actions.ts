@@ -1,17 +1,21 @@
-// The I/O actions that this folder's generators yield to whoever runs them: an edge, a replica, or a test.
+// The I/O actions of cross-shard transactions. The two-phase commit code in this folder consists of generators, which
+// yield these actions to whoever runs them: an edge, a replica, or a test.
 import type { EntriesQuery, SeenEntries } from '../replication/reads/read-entries.ts';
 import type { CommandResult, TransactionCommand } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 
 export type Action =
-  /** Send them at once, each to its group's primary with the usual retries. Resume with a `Reply` for each. */
+  /**
+   * Sends the commands concurrently, each to its group's primary with the usual retries. The result is a `Reply` for
+   * each.
+   */
   | { readonly type: 'commands'; readonly calls: readonly CommandCall[] }
-  /** The same for linearizable reads. Resume with `SeenEntries` or `Failed` for each. */
+  /** Sends linearizable reads in the same way. The result is `SeenEntries` or `Failed` for each. */
   | { readonly type: 'reads'; readonly calls: readonly ReadCall[] }
   | { readonly type: 'pause'; readonly ms: number }
   /** Values of this many bytes are about to be read. */
   | { readonly type: 'hold'; readonly bytes: number }
-  /** Start it, and resume at once. Nothing is lost if it never ends. */
+  /** Starts the work without waiting for it. Nothing is lost if it never ends. */
   | { readonly type: 'background'; readonly work: Work<void> };
 
 export type Work<T> = Generator<Action, T, unknown>;

@@ -1,5 +1,6 @@
-// The first and the last phase of one two-phase commit attempt: preparing intents on all its parts, and finishing them.
-// `Attempts` decides when the next attempt may begin.
+// The coordinator's first and last phase of one two-phase commit attempt: preparing all its parts (the writes for one
+// shard, which it locks as an intent), and finishing them. The decision in between is made by the home shard
+// (transact.ts). `Attempts` sets each attempt's timeouts and the backoff before the next.
 import type { CommandResult, PreparedPart, TransactionHome } from '../replication/state/commands.ts';
 import type { Viewstamp } from '../replication/state/viewstamp.ts';
 import {
@@ -34,7 +35,10 @@ export type Votes =
   | { readonly type: 'contended' }
   | Failed;
 
-/** Without all votes no commit will be sent, so the intents are dropped without consulting the home. */
+/**
+ * Prepares all parts and collects their votes. Without all votes no commit will be sent, so it then aborts the intents
+ * without consulting the home.
+ */
 export function* prepare(attempt: TransactionAttempt): Work<Votes> {
   const { id, home, parts, isOrdered, startedAt, patienceMs } = attempt;
   const votes: Vote[] = [];
@@ -141,7 +145,10 @@ export class Attempts {
     this.#aheadMs = t - this.#deps.now();
   }
 
-  /** Call it after an attempt that has left no result. Returns why there will be no other, or null. */
+  /**
+   * Backs off after an attempt that has left no result. Returns the failure if the time for retries is up, otherwise
+   * null.
+   */
   *pause(): Work<Failed | null> {
     const { now, random } = this.#deps;
     this.#last.ms = now() - this.#last.at;

@@ -1,4 +1,5 @@
-// Divides the writes of a transaction into parts: each lies in one group, and fits one item of its log.
+// Divides the writes of a cross-shard transaction into parts, the units that two-phase commit prepares. Each part
+// belongs to one replica group, and fits into one command of its log.
 import type { EntryWrite } from '../replication/state/commands.ts';
 import { DEFAULT_LIMITS } from '../replication/state/limits.ts';
 import { preparedBytes } from '../replication/state/sizes.ts';
@@ -26,7 +27,10 @@ export interface TransactionPart {
 
 const compare = (a: string, b: string) => (a < b ? -1 : a > b ? 1 : 0);
 
-/** In the order of groups, then of keys, which is the same for all transactions. O(n log n). */
+/**
+ * Returns the parts ordered by group, then by key. All transactions lock in this order, which prevents deadlock. O(n
+ * log n).
+ */
 export function partsOf(writes: readonly RoutedWrite[], waveKeysMax = Infinity): TransactionPart[] {
   const groups = new Set(writes.map(({ groupId }) => groupId)).size;
   const keysMax = writes.length <= waveKeysMax ? Infinity : Math.max(PART_KEYS_MIN, waveKeysMax / groups);

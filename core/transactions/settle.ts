@@ -1,6 +1,7 @@
-// Recovers in-doubt transactions whose coordinating edge is gone. For its intents, a group queries their home shards
-// and finishes them as decided. For the attempts that it has committed, it finishes the parts and then deletes the
-// outcomes. Whatever fails is overdue again later.
+// Recovers in-doubt transactions whose coordinating edge is gone; a shard's primary runs this. For each of its prepared
+// writes (intents), it queries the home shard, which records the decision, and commits or aborts accordingly. For the
+// attempts that it has itself committed as the home, it finishes the participants and then deletes the decision records
+// (outcomes). Whatever fails is retried later.
 import type { Overdue } from '../replication/transactions/overdue.ts';
 import { type CommandCall, type Reply, send, type Work, wavesOf } from './actions.ts';
 import { finishCall } from './attempt.ts';

@@ -1,8 +1,9 @@
-// The coordinator of two-phase commit. It keeps nothing that matters: if it dies, the groups finish without it (settle).
+// The coordinator of two-phase commit for key-value writes across shards. The home, the replica group of the first key,
+// records the decision. The coordinator has no durable state: if it dies, the groups finish without it (settle.ts).
 //
-// The first attempt prepares all other groups at once and then commits with the home's own writes: two rounds. If it meets
-// another transaction, the next attempts prepare every part, the home's too, in an order that all edges share, and wait for
-// their turn. So contending transactions queue instead of aborting each other.
+// The first attempt prepares all other groups at once and then commits with the home's own writes: two rounds. If it
+// meets another transaction, the next attempts prepare every participant, the home too, in an order that all edges
+// share, and wait for the locks. So contending transactions queue instead of aborting each other.
 import { chunksOf } from '../replication/state/body-chunks.ts';
 import type { CommandResult, Commit, EntryWrite, PreparedPart } from '../replication/state/commands.ts';
 import { commandDigest } from '../replication/state/digest.ts';
@@ -22,7 +23,10 @@ import { PART_BYTES_MAX, partsOf, type RoutedWrite } from './parts.ts';
 
 export interface Transaction {
   readonly reqId: string;
-  /** At least one, each of another key. The group of the first is the home. Chunks must be staged. */
+  /**
+   * At least one write, with distinct keys. The group of the first is the home. The chunks of large values must already
+   * be uploaded.
+   */
   readonly writes: readonly EntryWrite[];
 }
 
@@ -30,7 +34,7 @@ export interface Transacted {
   readonly type: 'transacted';
   /** The result that an atomic command with these writes would have. */
   readonly result: CommandResult;
-  /** It is the first result of a request id that was known. */
+  /** True if this request id was seen before; `result` is then the original result. */
   readonly isRepeat: boolean;
   /** By group. A read that has seen these sees the transaction, or waits for it. */
   readonly bookmarks: Readonly<Record<string, Viewstamp>>;
@@ -50,14 +54,15 @@ export function* transact(
       homeWrites.length === 0 ? routed : routed.filter((one) => one.groupId !== homeWrites[0]?.groupId),
       waveKeysMax,
     );
-    // A single prepare holds nothing while it waits.
+    // Retries lock in order and may wait for locks. So may a single participant, which cannot deadlock.
     const attempt = attempts.begin(parts, !isFirst || parts.length === 1);
     const voted = yield* prepare(attempt);
     if (voted.type === 'failed') return voted;
     if (voted.type === 'votes') {
       const { home, id } = attempt;
       const prepared = preparedOf(voted.votes);
-      // A refusal goes to the home too: an earlier try of this very request may have caused it.
+      // A no vote is sent to the home too: an earlier try of this very request may have caused it, and the home then
+      // knows the result.
       const reply = yield* sendOne(home.groupId, {
         type: 'commit',
         attempt: id,
@@ -92,7 +97,10 @@ export function* transact(
   }
 }
 
-/** All of the home's writes, if they fit there beside the votes; otherwise none. */
+/**
+ * Returns the writes to send inside the `commit` command: all of the home's, if they fit beside the votes; otherwise
+ * none.
+ */
 function writesInCommit(routed: readonly RoutedWrite[]): RoutedWrite[] {
   const homeWrites = routed.filter(({ groupId }) => groupId === routed[0]?.groupId);
   const groups = new Set(routed.map(({ groupId }) => groupId)).size;

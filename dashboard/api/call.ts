@@ -1,4 +1,5 @@
-// The page's client of the admin API. Its session is a cookie that the page itself cannot read.
+// The dashboard's client of the admin API. It adds timeouts, tracks whether the edge responds, and reports a rejected
+// session. The session is a cookie that the page itself cannot read.
 import { ApiClient, ApiError, type CallOptions } from '../../worker/api/client.ts';
 import { Connection } from './connection.ts';
 

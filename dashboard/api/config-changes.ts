@@ -1,4 +1,5 @@
-// What each version of the configuration changed. Versions never change, so each is compared once.
+// Computes and caches the diff between each configuration version and the one before it, for the dashboard. Versions
+// never change, so each is compared once.
 import { type ConfigDiff, diffConfigs } from '../../core/config/diff.ts';
 
 /** Neighbouring versions share a document. More would only fill memory. */
@@ -40,7 +41,7 @@ export class ConfigChanges {
     return compared;
   }
 
-  /** The next session may not be allowed to see secrets. */
+  /** Clears the cache, because the next session may not be allowed to see secrets. */
   clear(): void {
     this.#changes = new Map();
     this.#documents = new Map();

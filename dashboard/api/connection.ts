@@ -1,4 +1,5 @@
-// Tracks whether the edge responds. Only several seconds without any response count as a lost connection.
+// Tracks whether the edge responds to the dashboard's requests, so that the page can mark its data as stale. Only
+// several seconds without any response count as a lost connection.
 
 /** After this long without any response, the state of the edge counts as unknown. */
 export const SILENCE_MS = 5_000;

@@ -1,4 +1,5 @@
-// Polls one resource of the admin API, for as long as a component subscribes to it.
+// A feed polls one resource of the admin API and holds its latest value, for as long as a dashboard component
+// subscribes to it.
 
 import { ApiError } from '../../worker/api/client.ts';
 import { Store } from './store.ts';

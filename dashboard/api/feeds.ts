@@ -1,4 +1,4 @@
-// The feeds that the dashboard's views poll, and their intervals.
+// The dashboard's feeds: one shared poller for each resource of the admin API, with its polling interval.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { Status } from '../../core/api/status.ts';

@@ -1,4 +1,5 @@
-// Hooks that re-render a component when a store or feed changes.
+// Hooks that re-render a dashboard component when its data changes: a store (an observable value), a feed (a polled API
+// resource), the clock or the session.
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import { connection } from './call.ts';

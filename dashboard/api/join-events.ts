@@ -1,4 +1,4 @@
-// Merges the newest events with those that were read before.
+// Merges a newly polled page of events into those that the dashboard already has.
 import type { ApiEvent } from '../../core/api/telemetry.ts';
 
 const KEPT = 1_000;

@@ -1,5 +1,5 @@
-// Merges statistics from responses that each contain only the last seconds. The edge keeps five minutes, the page an
-// hour.
+// Merges newly polled traffic statistics, which cover only the last seconds, into those that the dashboard already has.
+// The edge keeps five minutes, the page an hour.
 import type { Stats } from '../../core/api/telemetry.ts';
 
 const EDGE_KEEPS_S = 300;
@@ -16,7 +16,7 @@ export function joinStats(known: Stats | null, fresh: Stats): Stats {
   // After a longer pause, the seconds in between would look as if they had no requests.
   if (known === null || fresh.at - known.at > EDGE_KEEPS_S * 1_000) return fresh;
   const now = Math.floor(fresh.at / 1_000);
-  // An object of version 0.1.0 sends no `tens`.
+  // A Telemetry object of version 0.1.0 sends no `tens` (backend statistics per ten seconds).
   const tens = joined(known.tens ?? [], fresh.tens ?? [], now - EDGE_KEEPS_S);
   return { ...fresh, seconds: joined(known.seconds, fresh.seconds, now - PAGE_KEEPS_S), tens };
 }

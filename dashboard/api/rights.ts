@@ -1,4 +1,5 @@
-// What a session may do, from the roles of its token.
+// Derives from the roles of a session's token what the dashboard offers the user. The admin API enforces the roles
+// itself.
 import type { Role } from '../../core/api/common.ts';
 
 export interface Rights {

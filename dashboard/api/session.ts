@@ -1,4 +1,5 @@
-// The user's session, whose roles decide which views and buttons are shown.
+// The dashboard user's session: signing in and out, restoring it on page load, and renewing it hourly. Its roles decide
+// which views and buttons are shown.
 
 import type { Session } from '../../core/api/common.ts';
 import { api, whenSignedOut } from './call.ts';

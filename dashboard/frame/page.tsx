@@ -1,4 +1,5 @@
-// The whole page: the token field, or the views for a reader who is signed in.
+// The dashboard's root component: the sign-in form, or for a signed-in user the header, the status banner and the view
+// that the URL selects.
 import type { ComponentType } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { resetAll, stats } from '../api/feeds.ts';

@@ -1,4 +1,4 @@
-// The page before signing in: the token field alone.
+// The dashboard's sign-in form, which exchanges an API token for a session.
 import { useState } from 'preact/hooks';
 import type { ApiError } from '../../worker/api/client.ts';
 import { signIn } from '../api/session.ts';

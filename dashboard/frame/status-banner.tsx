@@ -61,7 +61,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
   );
 }
 
-/** The sections below may still load. */
+/** Shown when the status request fails. The sections below it may still load. */
 function Unreadable({ error }: { readonly error: ApiError }) {
   return (
     <Band kind="off" sign="off" isSlim={false} headline="The status cannot be read">

@@ -1,4 +1,5 @@
-// The backends of all pools as rows: state from GET health and GET status, figures from GET stats. Worst first.
+// Builds the rows of the dashboard's backend tables, worst first: each backend's state from GET health and GET status,
+// and its traffic figures from GET stats.
 
 import type { BackendHealth, Health } from '../../core/api/status.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
@@ -45,7 +46,7 @@ export interface RowInputs {
   readonly nowMs: number;
 }
 
-/** Pools with the worst backends first, then by name, and so the backends in them. */
+/** Sorts pools by their worst backend and then by name, and the backends of each pool by state and then by id. */
 export function backendRows({ health, stats, problems, nowMs }: RowInputs): BackendRow[] {
   const problemSubjects = new Set(problems.map(({ subject }) => subject));
   const ten = lastTenSeconds(stats);

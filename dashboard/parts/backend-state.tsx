@@ -1,4 +1,4 @@
-// The state of a backend: a shape and a word.
+// Renders the state of a backend as an icon and a word.
 import type { BackendState } from './backend-rows.ts';
 import { Sign, type SignName } from './sign.tsx';
 

@@ -1,4 +1,5 @@
-// What differs between two configurations, a line each: "pools.shop.backends[a].weight 1 → 2".
+// Renders a configuration diff as a list of lines such as "pools.shop.backends[a].weight 1 → 2". Until the user expands
+// it, similar changes to many list items are merged into one line, and at most `max` lines are shown.
 import { useState } from 'preact/hooks';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import { useConfigChanges } from '../api/hooks.ts';
@@ -26,7 +27,7 @@ export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; re
   );
 }
 
-/** What one version changed. */
+/** Loads and renders the diff between a version and the one before it. */
 export function VersionChanges({ version, max }: { readonly version: number; readonly max: number }) {
   const changes = useConfigChanges(version);
   if (changes === null) return null;

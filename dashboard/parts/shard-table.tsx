@@ -1,4 +1,4 @@
-// The shards and their replicas.
+// The table of shards with the state of each replica, used by the Overview and Shards views.
 
 import type { Shard, ShardReplica } from '../../core/api/status.ts';
 import { linkTo } from '../browser/route.ts';

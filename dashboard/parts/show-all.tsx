@@ -1,4 +1,4 @@
-// A long list shows its first items, and all of them after a click.
+// A hook that truncates a long list to its first items, and provides a "Show all" button that expands it.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatInteger } from '../words/numbers.ts';

@@ -1,4 +1,5 @@
-// One plot: up to four lines, with their legend and current value as text. uPlot draws; the cursor moves over all plots.
+// A time series chart of up to four lines, with their legend and current value as text. uPlot draws it, and the cursor
+// is synchronized across all charts.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';

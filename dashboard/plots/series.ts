@@ -1,4 +1,5 @@
-// Lines with a point a second, from the figures of GET stats. Latencies and ratios have gaps where there were no requests.
+// Turns the statistics of GET stats into time series and axis scales for the dashboard's charts: a point per second for
+// all traffic, and per ten seconds for a backend. Latencies and ratios have gaps where there were no requests.
 import type { Stats, StatsSecond, StatsTenSeconds } from '../../core/api/telemetry.ts';
 
 export const PLOTTED_S = 300;
@@ -117,7 +118,10 @@ export interface BackendSeries {
   readonly p99Ms: Line;
 }
 
-/** Backend ids are free text. */
+/**
+ * Returns a backend's statistics for one ten-second interval. Only own properties are read, because backend ids are
+ * free text.
+ */
 export const figuresOf = (ten: StatsTenSeconds | undefined, pool: string, backend: string) =>
   ownValue(ownValue(ten?.backends, pool), backend);
 

@@ -1,4 +1,5 @@
-// The differences between two configurations as lines to read. The same change to many list items is one line.
+// Formats a configuration diff as readable lines. `mergedChangeLines` merges changes of the same kind to many list
+// items into one line.
 import type { ConfigChange, ConfigDiff } from '../../core/config/diff.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { plainJson } from './json-text.ts';

@@ -1,4 +1,5 @@
-// A JSON value as people write it: two spaces, and short lists of plain values in one line.
+// Pretty-prints JSON for the dashboard's editors: two spaces of indentation, short lists of primitives on one line, and
+// invisible characters escaped.
 
 const WIDTH = 80;
 

@@ -1,4 +1,5 @@
-// Moments and spans of time, in the reader's time zone. "Now" is always an argument: it is the edge's clock.
+// Formats times and durations for the dashboard, in the user's time zone. The current time is always an argument,
+// because it comes from the edge's clock and not the browser's.
 import { formatDuration } from '../../core/text/sentences.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,5 +1,6 @@
-// Writes scheduled backups: each alarm runs a limited number of the steps that core/backup/schedule.ts decides. The
-// file is an export with each part compressed separately, which gzip reads as one stream.
+// The backup driver, a Durable Object role that writes scheduled backups of the key-value data and the configuration.
+// Each alarm runs a limited number of the steps that core/backup/schedule.ts decides. The file is an export with each
+// part compressed separately, which gzip reads as one stream.
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
 import { REPLACED } from '../../core/backup/export-parts.ts';
@@ -88,7 +89,7 @@ export class BackupDriver {
       console.error(`Cannot continue the backups: ${String(error)}`);
       return Date.now() + ALARM_RETRY_MS;
     });
-    // A reminder that came meanwhile may be about a newer configuration.
+    // A `remind` call that arrived meanwhile may be about a newer configuration, so run again at once.
     if (this.#isReminded) await this.#storage.setAlarm(Date.now());
     else if (atMs !== null) await this.#storage.setAlarm(atMs);
   }
@@ -116,7 +117,7 @@ export class BackupDriver {
     return Date.now();
   }
 
-  /** Null if `backup` is not configured. */
+  /** Reads the settings from the Directory. Returns null if `backup` is not configured. */
   async #loadSetup(): Promise<Setup | null> {
     const snapshotCall = directoryOf(this.#env).snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 });
     const { config, version, deployment } = (await within(snapshotCall, DIRECTORY_TIMEOUT_MS)) ?? {};
@@ -127,7 +128,10 @@ export class BackupDriver {
     return { ...config.backup, version, map: view.map, revision: view.retention.revision, deployment };
   }
 
-  /** First reports a backup that the Directory does not know, such as one that an earlier release wrote. */
+  /**
+   * Reads which backups must be retained. First reports the last backup if the Directory does not know it, such as one
+   * that an earlier release wrote.
+   */
   async #retention(deployment: string): Promise<RetentionView> {
     const directory = directoryOf(this.#env);
     const view = await directory.retention({ type: 'read' });
@@ -193,7 +197,7 @@ export class BackupDriver {
         const names = await destination.list(backupPrefix(setup.deployment));
         if (!names.includes(step.newest) || !step.newest.startsWith(backupPrefix(setup.deployment)))
           return afterPrune(schedule);
-        // A reset after this report holds the newest backup, which is not deleted here.
+        // Report first: a shard reset after this report retains the newest backup, which is never deleted here.
         const { retention } = await directoryOf(this.#env).retention(reportOf(schedule) ?? { type: 'read' });
         const obsolete = obsoleteFiles(
           names,

@@ -1,9 +1,10 @@
-// The backup driver's storage: its schedule, the compressed bytes that do not fill a piece yet, and the receipts of the
-// pieces. They change in one transaction with the export's cursor, so a repeated write sends the same bytes.
+// The backup driver's storage: its schedule, the compressed bytes that do not yet fill a piece (one part of a multipart
+// upload), and the receipts (ETags) of uploaded pieces. They change in one transaction with the export's cursor, so a
+// repeated write sends the same bytes.
 import { type BackupRun, NO_SCHEDULE, PIECE_BYTES, type Schedule } from '../../core/backup/schedule.ts';
 import { concat } from '../../core/concat.ts';
 
-/** Fits into a row, and divides a piece. */
+/** Small enough for an SQLite row, and a divisor of `PIECE_BYTES`. */
 const ROW_BYTES = 1024 * 1024;
 
 export interface StepOutput {

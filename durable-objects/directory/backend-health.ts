@@ -1,5 +1,6 @@
-// The Directory's side of health checks. It combines the health statuses that the monitors report, and passes on to the
-// monitors which backends have just served the edges well and need no probe.
+// The Directory's side of health checks. It combines the health statuses that the health monitors report from their
+// vantages (probe locations). It also collects passive health checks ("proofs": a backend has just served a client
+// successfully) from the edges, so that the monitors can skip probes.
 import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { eventOfStatusChange } from './health-event.ts';

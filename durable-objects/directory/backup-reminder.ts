@@ -1,5 +1,6 @@
-// Reminds the backup driver after each change of the configuration and once an hour, so that backups go on even if the
-// driver has lost its storage and its alarm. Without `backup` in the configuration, nothing is called and no alarm is set.
+// The Directory wakes the backup driver (the object that writes scheduled backups) after each change of the
+// configuration and once an hour, so that backups go on even if the driver has lost its storage and its alarm. Without
+// `backup` in the configuration, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { within } from '../../runtime/waiting.ts';

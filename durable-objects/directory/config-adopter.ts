@@ -1,6 +1,6 @@
-// Applies the configuration that ships with the Worker, once for each content, so that redeploying the same file keeps
-// what the API has changed since. Only the configuration in the Directory's own code counts, not that in edges of
-// another deployment.
+// Lets the Directory (the singleton that stores the configuration) apply the configuration file that is bundled with
+// the Worker. Each content is applied once, so that redeploying the same file keeps what the API has changed since.
+// Only the file in the Directory's own code counts, not that in edges of another deployment.
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import type { NewEvent } from '../../core/events/event.ts';
@@ -28,7 +28,10 @@ export class ConfigAdopter {
     return this.#newDigest() !== null || this.#refusedDigest() !== null;
   }
 
-  /** There is no `await` in it, so the version and its digest are stored together. False if there was nothing to do. */
+  /**
+   * Applies the bundled configuration if it is pending, and returns false if it is not. There is no `await`, so the
+   * version and its digest are stored together.
+   */
   adopt(): boolean {
     if (!this.isPending()) return false;
     const { meta, apply, record } = this.#parts;

@@ -1,5 +1,6 @@
-// The Directory's configuration versions. core/directory/plan-config-change.ts decides on each change, and this class
-// stores the result.
+// Reads and changes the configuration in the Directory, the singleton that stores its versions.
+// core/directory/plan-config-change.ts decides on each change; this class stores the result, starts a shard resize if
+// the change needs one, and waits until a witness (an object with a backup of the Directory's state) has it.
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
@@ -67,7 +68,10 @@ export class Configuration {
     this.#change(replacement(document, 'cancel'), { type: 'cancel' }, null);
   }
 
-  /** Reports each wrong value once. Everything still works, but the objects may be created far from their users. */
+  /**
+   * Records an event once for each invalid value of ROUNDEL_HOME. Everything still works, but the objects may be
+   * created far from their users.
+   */
   reportInvalidHome(): void {
     const { env, meta } = this.#state;
     const value = env.ROUNDEL_HOME ?? '';
@@ -144,7 +148,10 @@ export class Configuration {
     config.save(version, after);
   }
 
-  /** Earlier releases kept only the versions, and made none for a file that equalled the current one. */
+  /**
+   * Returns the `shards` of the last adopted configuration file. Earlier releases did not store them separately, and
+   * made no version for a file that equalled the current one.
+   */
   #shardsInFile(): StatedShards {
     const { meta, versions } = this.#state;
     const kept = meta.read('fileShards') as StatedShards;

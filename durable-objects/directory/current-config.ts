@@ -1,5 +1,5 @@
-// Caches the current configuration with its defaults: in memory, since every edge polls for it every second, and in
-// storage if parsing the document again would take long.
+// The Directory's cache of the current configuration, parsed and with its defaults: in memory, since every edge polls
+// for it every second, and in storage if parsing the document again would take long.
 
 import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/packed-config.ts';
 import { routedSince } from '../../core/config/routing/routing-history.ts';
@@ -17,7 +17,7 @@ interface Current {
 export interface CurrentConfigParts {
   readonly sql: SqlStorage;
   readonly versions: VersionStore;
-  /** Available from the first call on. */
+  /** The rules are loaded lazily, so this must not be called during construction. */
   rules(): ConfigRules;
   /** The actual shard layout, which may differ from the document's. */
   shards(): ShardsOfState;
@@ -67,7 +67,10 @@ export class CurrentConfig {
     return this.#routed.since;
   }
 
-  /** The basis of a change. It is empty if the current version cannot be used, so that it can be replaced. */
+  /**
+   * Returns the configuration that a change starts from. It is empty if the current version cannot be used, so that it
+   * can be replaced.
+   */
   orEmpty(): Config {
     try {
       return this.get().config;

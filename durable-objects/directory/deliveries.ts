@@ -1,5 +1,6 @@
-// The Directory's alarm. It sends configurations to the health monitors and copies to the witnesses until they have
-// arrived, and keeps reminding the backup driver and the resize driver of their work.
+// The Directory's alarm, which retries its outgoing calls with backoff. It sends changed pool definitions to the health
+// monitors and the Directory's state to its witnesses (the two objects that back it up) until they have arrived, and
+// keeps waking the backup driver and the resize driver while they have work.
 import { type ReminderEnv, remindOfBackups } from './backup-reminder.ts';
 import type { CurrentConfig } from './current-config.ts';
 import { remindOfShards } from './driver-reminder.ts';

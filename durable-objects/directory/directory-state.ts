@@ -1,5 +1,6 @@
-// The state that the parts of the Directory share: its stores, its transactions, and the witnesses that keep a copy of
-// whatever could not be rebuilt (core/directory). It also recovers from that copy.
+// The state shared by the parts of the Directory, the singleton that stores the configuration and the shard map: its
+// stores, its transactions, and the link to its witnesses, two other objects that keep a copy of whatever could not be
+// rebuilt (core/directory). It also recovers from that copy if the Directory's storage was lost or rolled back.
 import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
@@ -34,9 +35,9 @@ export interface DirectoryEnv extends ReminderEnv, DiskEnv {
   /** The edges use the same environment, so what is set here is set there. */
   readonly ROUNDEL_AFFINITY_SECRET?: string;
   readonly ROUNDEL_HOME?: string;
-  /** Set by the local start if it has found files of replicas. */
+  /** Set by the self-hosted supervisor if it has found files of replicas. */
   readonly ROUNDEL_HAS_MEMBERS?: string;
-  /** Set by the local start, whose processes all run the same release. */
+  /** Set by the self-hosted supervisor, whose processes all run the same release. */
   readonly ROUNDEL_ONE_RELEASE?: string;
 }
 
@@ -69,7 +70,7 @@ export class DirectoryState {
   readonly adopter: ConfigAdopter;
   readonly witnesses: WitnessLink;
   readonly deliveries: Deliveries;
-  /** The Directory loads them before its first call. */
+  /** The configuration's parser and planner, which the Directory loads before it serves its first call. */
   rules!: typeof import('./config-rules.ts');
   #deployment: string;
 
@@ -153,7 +154,7 @@ export class DirectoryState {
     });
   }
 
-  /** The id that was created with the state. */
+  /** The deployment's random id, created together with the Directory's storage. */
   get deployment(): string {
     return this.#deployment;
   }
@@ -176,7 +177,10 @@ export class DirectoryState {
     return result;
   }
 
-  /** Creates the map on first use. That need not wait for a witness: no replica can register before one has it. */
+  /**
+   * Returns the shard map, and creates it on first use. That need not wait for a witness: no replica can register
+   * before a witness has the map.
+   */
   map(): ShardMap {
     if (this.shards.isKnown()) return this.shards.map();
     const map = this.shards.map();
@@ -200,7 +204,9 @@ export class DirectoryState {
     await this.witnesses.confirm().catch(() => {});
   }
 
-  /** Call within a transaction. */
+  /**
+   * Call within a transaction. Recovers from a witness's record `text`, or from the Directory's own if that is null.
+   */
   #recover(text: string | null, cause: 'lost' | 'rolled-back', others: readonly RunningNumbers[]): void {
     const at = Date.now();
     const before = this.config.orEmpty();
@@ -216,7 +222,7 @@ export class DirectoryState {
     queueMicrotask(() => this.#adoptShipped());
     this.#resumeWork();
     const event = { at, type: 'directory-recovered', subject: 'directory' } as const;
-    // The terminal shows no events from before the start was complete.
+    // Log it too, because the terminal shows no events from before startup was complete.
     console.warn(CATALOGUE[event.type].message({ ...event, ...detail }));
     this.recordEvents([{ ...event, detail }]);
   }

@@ -1,12 +1,16 @@
-// Reminds the resize driver for as long as it has work, so that a job goes on even if the driver has lost its storage and
-// its alarm. Without work, nothing is called and no alarm is set.
+// The Directory wakes the resize driver (the object that moves data between shards) for as long as there is a job or a
+// retired replica group to empty, so that the work goes on even if the driver has lost its storage and its alarm.
+// Without work, nothing is called and no alarm is set.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { JobRecord } from '../../core/resharding/job/job.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardDriverRpc } from '../interfaces/shard-driver.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 
-/** Also how long writes may stay paused if the driver is lost while the groups are sealed. */
+/**
+ * The interval during a job. It is also how long writes may stay paused if the driver is lost while the groups are
+ * sealed.
+ */
 const DURING_JOB_MS = 5_000;
 const FOR_RETIRED_MS = 3_600_000;
 const TIMEOUT_MS = 3_000;

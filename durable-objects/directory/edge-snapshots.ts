@@ -1,4 +1,5 @@
-// Serves the edges' polls: each gets the configuration, the health statuses and the shard map, unless it has them already.
+// The Directory's handler for the polls of edges (Worker isolates). Each gets a snapshot of the configuration, the
+// backend health statuses and the shard map, without the parts that it already has.
 import { PollRate } from '../../core/directory/shared-checks.ts';
 import { hasHigherNumbers } from '../../core/directory/witnesses.ts';
 import type { LatestVersions, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
@@ -52,8 +53,9 @@ export class EdgeSnapshots {
   }
 
   /**
-   * A visitor should not wait for the witnesses to start too. An old shard map is as safe as at any edge that is cut
-   * off, since everything that changes the map or admits a replica still waits. What is known to be old is not served.
+   * True if the edge may get a snapshot that has not been compared with the witnesses (the Directory's backups) yet, so
+   * that a visitor need not wait for them to start. An old shard map is as safe as at any edge that is cut off, since
+   * everything that changes the map or admits a replica still waits. State that is known to be old is not served.
    */
   #mayServeProvisional(edge: SnapshotRequest): boolean {
     const { witnesses, shards, adopter, record } = this.#state;

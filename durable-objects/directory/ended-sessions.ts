@@ -1,4 +1,4 @@
-// Stores revoked browser sessions until they would have expired.
+// The Directory's revocation list of browser sessions for the dashboard. Each stays listed until it would have expired.
 import type { MetaStore } from './meta-store.ts';
 
 const NAME = 'endedSessions';

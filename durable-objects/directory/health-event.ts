@@ -1,10 +1,10 @@
-// Creates the event for a changed health status: the backend is up or down, or only some vantages find it down, which
-// changes nothing for requests but is worth knowing.
+// Creates the event-log entry for a changed health status: the backend is up or down, or only some vantages (probe
+// locations) find it down, which changes nothing for requests but is worth knowing.
 
 import type { NewEvent } from '../../core/events/event.ts';
 import type { HealthStatusChange } from './health-status-store.ts';
 
-/** Null if only the wording changed. */
+/** Returns null if the change is not worth an event, as when only the reason's wording changed. */
 export function eventOfStatusChange(
   pool: string,
   change: HealthStatusChange,

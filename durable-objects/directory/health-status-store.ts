@@ -1,5 +1,5 @@
-// Stores every backend's health status, on which the edges act. It is computed from the votes of the pool's vantages,
-// again each time one of them reports, falls silent, is added or is removed.
+// The Directory's table of every backend's health status, by which the edges route. A status is the majority vote of
+// the pool's vantages (probe locations), recounted each time one of them reports, falls silent, is added or is removed.
 import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
@@ -125,7 +125,10 @@ export class HealthStatusStore {
     if (isChanged) this.#bumpEpoch();
   }
 
-  /** Counts the votes. Returns null if state and reason stay the same. A new state begins at `sinceAt`. */
+  /**
+   * Counts the votes and stores the new status. Returns null if state and reason stay the same. A new state begins at
+   * `sinceAt`.
+   */
   #recountVotes(pool: string, backend: string, vantages: readonly string[], sinceAt: number) {
     const [row] = this.#sql
       .exec<HealthStatusRow>('SELECT * FROM verdicts WHERE pool = ? AND backend = ?', pool, backend)

@@ -1,14 +1,15 @@
-// Reads the free space of a self-hosted deployment from its supervisor (local/supervision/disk-service.ts).
+// Reads the free disk space of a self-hosted deployment from its supervisor (local/supervision/disk-service.ts), so
+// that a resize does not fill the disk.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
 import { diskSpaceOf } from '../../core/resharding/job/disk-space.ts';
 import { within } from '../../runtime/waiting.ts';
 
 export interface DiskEnv {
-  /** Bound by the local start only. */
+  /** Bound only when self-hosted. */
   readonly ROUNDEL_DISK?: Fetcher;
 }
 
-/** Less than the driver waits for the Directory. */
+/** Shorter than the resize driver's timeout for calls to the Directory. */
 const TIMEOUT_MS = 3_000;
 
 export class HostDisk {
@@ -25,7 +26,7 @@ export class HostDisk {
    */
   async read(): Promise<{ readonly disk?: DiskSpace }> {
     const service = this.#env.ROUNDEL_DISK;
-    // A variable of that name is no service.
+    // A plain variable with that name is not a service binding.
     if (typeof service?.fetch === 'function') await within(this.#refresh(service), TIMEOUT_MS);
     return this.#latest;
   }

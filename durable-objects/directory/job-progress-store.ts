@@ -1,5 +1,6 @@
-// Stores what the Directory reports about a job besides its record: the driver's progress, and since when this release
-// has been running. Neither is copied to the witnesses.
+// Stores two things that the Directory reports about a resharding job (a resize or restore): the driver's progress, and
+// `settledAt`, the time from which no isolate of the previous release can still be running. Neither is copied to the
+// witnesses, the objects that back up the Directory.
 import type { JobProgress } from '../../core/resharding/job/calls.ts';
 import type { ReshardingJob } from '../../core/resharding/job/job.ts';
 import type { MetaStore } from './meta-store.ts';

@@ -1,6 +1,7 @@
-// Keeps an empty Directory from starting a second deployment after ROUNDEL_JURISDICTION has changed. The same names
-// lead to other objects in each jurisdiction, so the only meeting point is outside all of them: the witnesses without
-// a jurisdiction hold either the record of a deployment that has none, or the name of the deployment's jurisdiction.
+// Keeps an empty Directory (the singleton that stores the configuration) from starting a second deployment after
+// ROUNDEL_JURISDICTION has changed. The same object names lead to other objects in each jurisdiction, so the only
+// meeting point is outside all of them: the Directory's witnesses (its two backup objects) without a jurisdiction hold
+// either the record of a deployment that has none, or the name of the deployment's jurisdiction.
 
 import { homeOf } from '../../core/config/named-objects.ts';
 import { jurisdictionSetting } from '../../core/directory/jurisdiction.ts';

@@ -1,4 +1,4 @@
-// Stores the Directory's small values by name, as JSON.
+// A key-value table in SQLite for the Directory's small values, such as the shard map and epochs, stored as JSON.
 import { hexOf } from '../../core/hex.ts';
 
 export class MetaStore {
@@ -24,7 +24,7 @@ export class MetaStore {
     return made;
   }
 
-  /** In the order of the names. */
+  /** Returns all values but those named in `except`, sorted by name. */
   all(except: readonly string[]): Record<string, unknown> {
     const rows = this.#sql
       .exec<{ name: string; value: string }>('SELECT * FROM meta ORDER BY name')

@@ -1,6 +1,6 @@
-// An outbox of the HealthMonitors that must be notified of a configuration change. An entry is written together with
-// the change and removed when the monitor has replied. Monitors always get the current definition, so repeated and late
-// deliveries do no harm.
+// The Directory's transactional outbox of the HealthMonitors (one for each pool and probe location) that must be
+// notified of a configuration change. An entry is written together with the change and removed when the monitor has
+// replied. Monitors always get the current definition, so repeated and late deliveries do no harm.
 import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
@@ -45,7 +45,7 @@ export class MonitorOutbox {
     }
   }
 
-  /** Every monitor that `config` has. */
+  /** Queues a notification for every monitor that `config` has. */
   addAll(config: Config, version: number): void {
     for (const pool of Object.keys(config.pools)) {
       for (const vantage of vantagesIn(config, pool)) this.#add(pool, vantage, version);

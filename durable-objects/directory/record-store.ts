@@ -1,5 +1,6 @@
-// The Directory's record, which its witnesses copy: everything that could not be rebuilt. That excludes health
-// statuses, which the monitors report again, and earlier versions of the configuration.
+// Serializes and restores the Directory's record: everything that could not be rebuilt, of which two other objects (the
+// witnesses) keep a copy for disaster recovery. That excludes health statuses, which the monitors report again, and
+// earlier versions of the configuration.
 import type { ConfigVersion } from '../../core/api/config.ts';
 import { numbersAfterRecovery, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
@@ -59,7 +60,10 @@ export class RecordStore implements WitnessedRecord {
     return JSON.stringify(this.#record());
   }
 
-  /** Purges change the map's epoch and `newestPurge`, and are not worth a copy. A version's number stands for it. */
+  /**
+   * A hash that changes whenever the witnesses need a new copy. It ignores the map's epoch and `newestPurge`, which
+   * every purge may change, and covers the configuration only by its version number.
+   */
   fingerprint(): string {
     const { config, ...rest } = this.#record();
     const text = JSON.stringify([config.version, withoutPurges(rest)]);
@@ -89,7 +93,7 @@ export class RecordStore implements WitnessedRecord {
     meta.replaceAll(record.meta, LOCAL_NAMES);
     for (const [id, until] of Object.entries(ended)) endedSessions.add(id, until, nowMs);
     meta.write('healthEpoch', numbers.healthEpoch);
-    // Shards may have received a later bound than this one.
+    // Shards may have received a later staleness bound than this one, so it gets the new, highest version.
     const boundMs = (record.meta.staleness as BoundUpdate | undefined)?.boundMs ?? BOUND_MS;
     meta.write('staleness', { boundMs, since: numbers.version });
     versions.recover(record.config, numbers.version, nowMs);
@@ -103,7 +107,10 @@ export class RecordStore implements WitnessedRecord {
   }
 }
 
-/** Unlike a replacer of `JSON.stringify`, it is not called for each of the map's thousands of slots. */
+/**
+ * Removes the fields that purges change. Unlike a replacer of `JSON.stringify`, it is not called for each of the map's
+ * thousands of slots.
+ */
 function withoutPurges(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return typeof value[0] === 'number' ? value : value.map(withoutPurges);

@@ -1,4 +1,5 @@
-// Stores which backups are held (core/backup/retention.ts). The witnesses copy it with the rest of `meta`.
+// The Directory's record of which backups must not be pruned, because a shard was reset and may have to be restored
+// from them (core/backup/retention.ts). It is part of `meta`, so the Directory's witnesses back it up.
 import {
   afterRequest,
   afterReset,

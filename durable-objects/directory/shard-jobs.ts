@@ -1,5 +1,6 @@
-// The Directory's side of resizes and restores. It stores each step of the job (core/resharding/job), which the resize
-// driver executes, and starts a resize by itself when a shard is near capacity.
+// The Directory's side of resharding jobs (resizes and restores). It stores each step of the job (core/resharding/job),
+// which a separate object, the resize driver, executes. It also starts a resize by itself when a shard is near
+// capacity.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';
@@ -40,7 +41,8 @@ export class ShardJobs {
     const isCopying = shards.jobRecord().job?.pairs?.phase === 'copying';
     const disk =
       isCopying && request.type === 'read' && progress === undefined ? await this.#disk.read() : {};
-    // A read waits for a witness too: the driver acts on it, and a recovery must not take that back.
+    // Even a read waits until a witness has backed up the state: the driver acts on it, and a recovery must not take
+    // that back.
     const { state, isAccepted } = await this.#state.commitWithWitness(() => ({
       isAccepted: this.#applyRequest(request, progress),
       state: shards.state(),

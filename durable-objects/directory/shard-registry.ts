@@ -1,5 +1,6 @@
-// Stores the shard map (which shard owns which slot, and its replicas), the registrations of those replicas, and the
-// job that changes the map. The decisions are made in core/resharding/job.
+// The Directory's storage for the shard map (which shard owns which slot, and its replicas), the registrations of those
+// replicas, and the resharding job that changes the map (decided in core/resharding/job). A replica registers a random
+// nonce from its storage, so a new nonce reveals that the storage was lost. The tables call a registration a "birth".
 import type { CacheShards, ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import { RECOVERY_LEAP } from '../../core/directory/witnesses.ts';
 import { isSingleReplicaCache, type LoggedPurge } from '../../core/purging/rollback-detector.ts';
@@ -42,7 +43,7 @@ export interface Registrations {
 const NO_NONCE = '';
 
 export class ShardRegistry {
-  /** Each reset of a key-value shard holds the last backup. */
+  /** Each reset of a key-value shard protects the last backup from pruning. */
   readonly retention: RetentionStore;
   readonly #sql: SqlStorage;
   readonly #meta: MetaStore;
@@ -53,8 +54,8 @@ export class ShardRegistry {
   #jobRecord: JobRecord;
 
   /**
-   * `defaults`: the shards of a state for which none were chosen. Available from the first call on.
-   * `boundMs`: the largest staleness bound in use.
+   * `defaults` returns the shard layout to use if none is stored. It must not be called during construction.
+   * `boundMs` returns the largest staleness bound in use.
    */
   constructor(sql: SqlStorage, meta: MetaStore, defaults: () => ShardsOfState, boundMs: () => number) {
     this.#boundMs = boundMs;
@@ -78,7 +79,7 @@ export class ShardRegistry {
     return this.#settings;
   }
 
-  /** True if the map was given to anyone. */
+  /** True once the map exists, and so may have been handed out. */
   isKnown(): boolean {
     return this.#map !== null;
   }
@@ -99,7 +100,7 @@ export class ShardRegistry {
     if (this.#map !== null) this.#saveMap(firstMap(settings, this.#map.epoch + 1, randomId));
   }
 
-  /** Created at the first call. */
+  /** Returns the shard map. The first call creates and stores it. */
   map(): ShardMap {
     if (this.#map !== null) return this.#map;
     const settings = this.settings();
@@ -115,7 +116,9 @@ export class ShardRegistry {
     return { ...this.#jobRecord, map: this.map(), layout: this.settings() };
   }
 
-  /** Call within a transaction. False if the request is refused. */
+  /**
+   * Call within a transaction. Applies the request to the job and stores the result. Returns false if it is refused.
+   */
   decide(request: JobRequest): boolean {
     const state = decide(this.state(), request, this.#context());
     if (state === null) return false;
@@ -238,8 +241,8 @@ export class ShardRegistry {
   }
 
   /**
-   * Call before a registration. If a group with the only copy of its responses registers a new storage, it is replaced
-   * by a new, empty group.
+   * Call before a registration. If a cache shard with a single replica registers a new storage, the shard is reset to a
+   * new, empty group.
    */
   replaceLostCache(request: RegistrationRequest): ShardResetReply | null {
     const { member, nonce, name } = request;
@@ -300,8 +303,8 @@ export class ShardRegistry {
   }
 
   /**
-   * Replaces the groups that have the only copy of their responses. After a recovery their newest purge is unknown, so
-   * a rollback of their storage would go unnoticed. Returns the old groups.
+   * Resets the cache shards that have a single replica. After a recovery their newest purge is unknown, so a rollback
+   * of their storage would go unnoticed. Returns the old groups.
    */
   replaceOnlyCopies(): ShardGroup[] {
     const groups = this.#map?.groups.filter(isSingleReplicaCache) ?? [];
@@ -309,7 +312,7 @@ export class ShardRegistry {
     return groups;
   }
 
-  /** Above every incarnation that a lost history may have given out. */
+  /** A floor above every incarnation that the Directory may have given out before it lost its storage. */
   #incarnationMin(): number {
     return (this.#meta.read('incarnationMin') as number | undefined) ?? 0;
   }

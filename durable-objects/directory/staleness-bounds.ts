@@ -1,4 +1,6 @@
-// Stores the configured staleness bound, and larger earlier ones under which edges may still hold copies.
+// The Directory's record of the staleness bound: how long an edge may serve a response from its memory without
+// contacting the shard. After a change it also remembers the previous bound for a while, because edges may still hold
+// responses under it.
 import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import type { MetaStore } from './meta-store.ts';
@@ -18,7 +20,9 @@ export class StalenessBounds {
     this.#meta = meta;
   }
 
-  /** With the version that set it, by which shards recognize the newer one. */
+  /**
+   * Returns the bound with the configuration version that set it, by which shards recognize the newer of two bounds.
+   */
   current(): BoundUpdate {
     return (this.#meta.read('staleness') as BoundUpdate | undefined) ?? { boundMs: BOUND_MS, since: 0 };
   }

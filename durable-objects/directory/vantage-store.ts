@@ -1,12 +1,12 @@
-// Stores the health status that each vantage last reported for every backend, and when it reported: the votes from
-// which the combined status is computed. When a backend or vantage is removed, the epoch of its last status is kept, so
-// that a late message cannot restore it.
+// Stores the health status that each vantage (probe location) last reported for every backend, and when it reported:
+// the votes from which the Directory computes the combined status. When a backend or vantage is removed, the epoch of
+// its last status is kept as a tombstone, so that a late message cannot restore it.
 import type { VantageVote } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthStatus } from '../interfaces/directory.ts';
 
 type VoteRow = { vantage: string; state: string; reason: string };
 
-/** Number of such epochs that are kept; the oldest are dropped first. */
+/** The number of tombstones that are kept; the oldest are dropped first. */
 const GONE_MAX = 10_000;
 
 export class VantageStore {

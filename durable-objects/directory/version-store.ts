@@ -1,4 +1,5 @@
-// Stores the configuration versions in SQLite. They are never changed; the newest is the current one.
+// The Directory's history of configuration versions in SQLite, for rollback and audit. Versions are immutable; the
+// newest is the current one.
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';

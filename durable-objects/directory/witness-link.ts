@@ -1,6 +1,7 @@
-// The Directory's calls to its witnesses, in rounds that never overlap. core/directory decides what their replies mean.
-// Witnesses are called for a change, and for a check when the Directory starts in an isolate that does not know its
-// storage: only then can the storage have been replaced.
+// Backs up the Directory's record (configuration, shard map, registrations) to its witnesses, two other Durable
+// Objects, and recovers from them if the Directory's storage was lost or rolled back. Calls run in rounds that never
+// overlap, and core/directory decides what the replies mean. Witnesses are called for a change, and for a check when
+// the Directory starts in an isolate that does not know its storage: only then can the storage have been replaced.
 import { advance, isSameOrDescendant, type Position, supersede } from '../../core/directory/position.ts';
 import { NO_MAP, waitingForWitnessesMessage } from '../../core/directory/refusals.ts';
 import {
@@ -11,7 +12,10 @@ import {
   type WitnessReply,
 } from '../../core/directory/witnesses.ts';
 
-/** Stored by the Directory. */
+/**
+ * What the Directory stores about its backup: the position (version) of its record, and the last one that a witness
+ * confirmed.
+ */
 export interface StoredStanding extends DirectoryPositions {
   /** The fingerprint of the record at `position`. It also reveals changes by a release that has no witnesses. */
   readonly fingerprint: string;
@@ -58,7 +62,7 @@ export interface WitnessLinkParts {
   transaction(body: () => void): void;
   /** Rejects if no deployment may be created, although the Directory and its witnesses are empty. */
   guardCreation(replies: readonly (WitnessReply | null)[]): Promise<void>;
-  /** Makes `text` the Directory's record, within a transaction. Null: it keeps its own. */
+  /** Makes `text` the Directory's record, within a transaction. With null, the Directory keeps its own record. */
   recover(text: string | null, cause: 'lost' | 'rolled-back'): void;
   /** Called after the first check of the witnesses in this isolate. */
   started(): void;
@@ -111,7 +115,7 @@ export class WitnessLink {
     await this.#round();
   }
 
-  /** Call in the turn that changed the record. Resolves when a witness has the change. */
+  /** Call right after changing the record, with no `await` between. Resolves when a witness has the change. */
   async confirm(): Promise<void> {
     const recoveries = this.#recoveries;
     this.#cache.isDirty = true;
@@ -146,8 +150,8 @@ export class WitnessLink {
   }
 
   /**
-   * A round that begins after this call, and the position with which it began. Callers that come during one round
-   * share the next.
+   * Runs a round that begins after this call, and returns the position that it offered. Callers that arrive during one
+   * round share the next.
    */
   #round(): Promise<Position | null> {
     if (this.#running !== null) {
@@ -167,7 +171,7 @@ export class WitnessLink {
   async #exchangeAll(): Promise<Position | null> {
     this.#advanceIfChanged();
     const offered = this.#standing?.position ?? null;
-    // What an exchange reveals or makes (an empty witness, a recovery) is copied by a second one.
+    // If the first exchange finds an empty witness or causes a recovery, a second one copies the record.
     if (await this.#exchange()) {
       this.#advanceIfChanged();
       await this.#exchange();
@@ -220,7 +224,10 @@ export class WitnessLink {
     this.#saveStanding({ position: advance(position, confirmed, randomId(), now()), confirmed, fingerprint });
   }
 
-  /** Null for a witness that is silent. One that is known to have this position is not called. */
+  /**
+   * Returns both replies, with null for a witness that is silent. One that is known to have this position is not
+   * called.
+   */
   async #callBoth({ position, confirmed }: DirectoryPositions): Promise<(WitnessReply | null)[]> {
     const { record, within } = this.#parts;
     const known = this.#cache.held;

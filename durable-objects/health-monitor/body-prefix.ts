@@ -1,4 +1,4 @@
-// The beginning of a body, as far as a probe examines it.
+// Collects the first 64 KiB of a health check's response body, in which the expected text is searched.
 
 /** The rest of a longer body is ignored. */
 const BODY_BYTES_MAX = 65_536;

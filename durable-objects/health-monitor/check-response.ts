@@ -1,4 +1,4 @@
-// Checks whether a backend's response to a probe is as expected.
+// Compares a backend's response to a health check with the configured `expect`: status, headers and body text.
 import { parseStatusRange } from '../../core/config/schema/field-rules.ts';
 import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
 import { compileGlob } from '../../core/glob.ts';

@@ -1,5 +1,5 @@
-// Sends one request of a check with the runtime's `fetch`, bypassing all caches, or with that of a binding. If
-// Cloudflare responds instead of the backend, that counts as a failure.
+// Sends one request of a health check with the runtime's `fetch`, bypassing all caches, or through a service binding.
+// An error page from Cloudflare counts as a failure; a response from a cache throws `ServedByCache`.
 import { type Binding, boundOrigin, failureOfBinding } from '../../core/origins/binding.ts';
 import {
   boundCacheAdvice,

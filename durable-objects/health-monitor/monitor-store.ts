@@ -1,5 +1,5 @@
-// A monitor's storage: its assignment in one row, and its backends in rows of a hundred each. So a round of probes
-// for a usual pool writes one row, and the largest pool still fits.
+// A health monitor's storage: its assignment (the pool definition to probe) in one row, and the state of its backends
+// in rows of a hundred each. So a round of probes for a usual pool writes one row, and the largest pool still fits.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import type { MonitorState, ProbedBackend } from './probed-backends.ts';
 import { EMPTY_STATE } from './probed-backends.ts';

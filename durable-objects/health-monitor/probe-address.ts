@@ -1,4 +1,5 @@
-// Where the probes of a backend go: to its URL, perhaps at another port, and through its binding if it has one.
+// Determines where a backend's health checks are sent: to its URL, perhaps at another port, and through its service
+// binding if it has one.
 import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
 import type { Backend } from '../../core/config/schema/schema.ts';
 import { type Binding, bindingOf } from '../../core/origins/binding.ts';
@@ -19,7 +20,7 @@ export function probeAddressOf(
     url: port === undefined ? url : url.replace(/^(\w+:\/\/(?:\[.*?\]|[^:/]*))(?::\d+)?/, `$1:${port}`),
     hostHeader,
     binding: binding === undefined ? undefined : bindingOf(env, binding),
-    // An alarm has no request that could show it, but a self-hosted Worker always has this variable.
+    // An alarm has no request that could reveal the platform, but a self-hosted Worker always has this variable.
     isOnCloudflare: !('ROUNDEL_SOCKETS_TELL' in env),
   };
 }

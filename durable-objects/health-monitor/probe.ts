@@ -1,5 +1,5 @@
-// A probe: sends every check of a pool to one backend, one after the other. Every failure is a result, never an
-// exception.
+// Active health checking. A probe sends each of a pool's configured checks to one backend, one after the other;
+// `probeAll` does so for a whole pool on demand. Every failure is a result, never an exception.
 
 import { checksOf, type ResolvedCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../../core/config/schema/health-schema.ts';

@@ -1,5 +1,5 @@
-// What a health monitor remembers about a pool's backends between probes, and how probes and new definitions change it.
-// Plain data, without I/O.
+// What a health monitor remembers about a pool's backends between probes (health, next probe time, what it has yet to
+// report to the Directory), and the pure functions by which probe results and new pool definitions change it.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import type { BackendHealth } from '../../core/load-balancing/health/health.ts';
 import { newBackendHealth, probeDelayMs, stepHealth } from '../../core/load-balancing/health/health.ts';

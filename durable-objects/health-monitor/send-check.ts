@@ -1,5 +1,6 @@
-// Sends one request of a health check, over the transport by which its backend can be reached
-// (core/origins/transport.ts), as for client requests.
+// Sends one request of a health check over the same transport as client requests (core/origins/transport.ts): plain
+// `fetch`, a raw socket, or a "renamed" `fetch`, whose URL has the desired Host and which connects to the backend with
+// `resolveOverride`. It falls back to another transport if the platform refuses one.
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import {

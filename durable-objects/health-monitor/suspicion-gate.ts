@@ -1,5 +1,6 @@
-// Coalesces and rate-limits the probes of suspected backends: one at a time for each backend, and only a few in all.
-// Thousands of edges see the same failure at the same moment, and one probe serves them all.
+// Coalesces and rate-limits the immediate probes that edges request when they suspect a backend after a failed request:
+// one at a time for each backend, and only a few in all. Thousands of edges see the same failure at the same moment,
+// and one probe serves them all.
 import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
 
 /** Shortest time between two probes for suspicions of the same backend. */

@@ -1,5 +1,5 @@
-// The calls of the object that drives scheduled backups: a second PurgeCoordinator, named "backup-driver". A class of its
-// own would need a migration in every user's wrangler.toml.
+// The RPC interface of the object that writes scheduled backups. It is an instance of the PurgeCoordinator class named
+// "backup-driver", because a class of its own would need a migration in every user's wrangler.toml.
 import type { BackupStatus } from '../../core/api/status.ts';
 
 export interface BackupDriverRpc {

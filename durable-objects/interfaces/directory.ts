@@ -1,4 +1,6 @@
-// The RPC interface of the Directory, a single object named "directory". The Worker imports only these types.
+// The RPC interface of the Directory, the singleton Durable Object (named "directory") that stores the configuration,
+// backend health statuses and the shard map. Its witnesses are two other objects that back it up. The Worker imports
+// only these types.
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/api/shard-job.ts';
@@ -32,17 +34,17 @@ export interface HealthStatus {
   readonly reason: string;
 }
 
-/** What an edge knows already. */
+/** An edge's poll, with the versions that it already has. */
 export interface SnapshotRequest {
   readonly version: number;
   readonly healthEpoch: number;
   readonly mapEpoch: number;
   /**
-   * What the edge's requests have proved since its last poll, using the configuration `version`. Absent if there is
-   * nothing.
+   * Passive health checks: the backends that served the edge's requests successfully since its last poll, using the
+   * configuration `version`. Absent if there are none.
    */
   readonly proofs?: readonly BackendSuccess[];
-  /** A visitor is waiting, and the edge knows `isProvisional`. */
+  /** A visitor is waiting, and the edge understands `isProvisional` in the reply. */
   readonly acceptsProvisional?: true;
   /** The edge has its configuration from a Directory of release 0.2.0, and needs it again with `routedSince`. */
   readonly lacksRoutedSince?: true;
@@ -55,15 +57,20 @@ export interface SnapshotReply {
   /** The version that set the current `staleness.boundMs`; 0 = it was never changed. */
   readonly boundSince: number;
   readonly config: Config | null;
-  /** With `config`, for each of its routes (core/config/routing/routing-history.ts). Earlier releases do not send it. */
+  /**
+   * Sent with `config`: since when each of its routes has had its URLs and pools
+   * (core/config/routing/routing-history.ts). Earlier releases do not send it.
+   */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses | null;
   readonly shardMap: ShardMap | null;
-  /** Id created with the state. A Directory of version 0.1.0 does not send it. */
+  /** The deployment's random id. A Directory of version 0.1.0 does not send it. */
   readonly deployment?: string;
   /** The Directory gets so many polls that edges should share theirs. */
   readonly isBusy?: true;
-  /** From storage that the witnesses have not vouched for yet, so it may have been rolled back. */
+  /**
+   * The reply comes from storage that has not been compared with the witnesses yet, so it may have been rolled back.
+   */
   readonly isProvisional?: true;
 }
 
@@ -114,7 +121,7 @@ export type RegistrationReply =
   | { readonly type: 'superseded' }
   | { readonly type: 'unknown-member' };
 
-/** The Directory records this before anything else happens. */
+/** The result of a shard reset. The Directory records the reset before anything else happens. */
 export type ShardResetReply =
   | {
       readonly type: 'reborn';
@@ -160,8 +167,9 @@ export interface DirectoryRpc {
    */
   adoptFile(document: unknown, digest: string): Promise<ChangeReply>;
   /**
-   * `name`: the object's own name, which decides, since the numbers of groups change. `isReadmittable` is always true: a
-   * Directory of version 0.1.0 needs it during a deployment.
+   * Registers a replica's storage, which `nonce` identifies. The replica is found by `name`, the object's own name,
+   * since the numbers of groups change. `isReadmittable` is always true: a Directory of version 0.1.0 needs it during a
+   * deployment.
    */
   registerBirth(
     shard: number,
@@ -176,8 +184,9 @@ export interface DirectoryRpc {
    */
   declareLost(shard: number, replica: number, by: string): Promise<boolean>;
   /**
-   * Called by the PurgeCoordinator before it confirms a purge. `newest`: by group id, where groups with the only copy
-   * of their responses have committed it. Returns the groups that still exist.
+   * Called by the PurgeCoordinator before it confirms a purge. `newest` has, by group id, the log position at which
+   * each single-replica cache shard committed it, so that a rollback can be detected. Returns the groups that still
+   * exist.
    */
   keepPurges(newest: Readonly<Record<string, LoggedPurge>>): Promise<readonly string[]>;
   /** Resets the shard: replaces the given group by a new, empty one. */

@@ -1,4 +1,5 @@
-// The RPC interface of a HealthMonitor. There is one object for each pool and vantage, named "POOL/VANTAGE".
+// The RPC interface of a HealthMonitor, the Durable Object that runs active health checks. There is one for each pool
+// and vantage (probe location), named "POOL/VANTAGE".
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
@@ -20,12 +21,15 @@ export interface ProbeResult {
   readonly tookMs: number;
   /**
    * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache responded; `limit` = Cloudflare
-   * lets this invocation make no more requests.
+   * lets this invocation make no more requests; `secret` = a secret that the check needs is unusable.
    */
   readonly unknownBecause?: 'cache' | 'limit' | 'secret';
 }
 
-/** By backend. `unprobed`: those for which there was no time. */
+/**
+ * The results of an on-demand probe, by backend. `unprobed` lists the backends that were not probed, as when time ran
+ * out.
+ */
 export interface ProbeRound {
   readonly results: Record<string, ProbeResult>;
   readonly unprobed: readonly string[];

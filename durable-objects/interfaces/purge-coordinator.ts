@@ -1,4 +1,5 @@
-// The RPC interface of the PurgeCoordinator, a single object named "purge-coordinator".
+// The RPC interface of the PurgeCoordinator, the singleton Durable Object (named "purge-coordinator") that stores each
+// purge and retries it until every affected shard has committed it.
 
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 import type { PurgeReply, WaitingPurges } from '../../core/purging/purge-tracker.ts';
@@ -27,8 +28,8 @@ export interface PurgeCoordinatorRpc {
   /** Purges that are not complete, oldest first, at most `limit`. Objects of version 0.1.0 do not have this call. */
   waiting(limit: number): Promise<WaitingPurges>;
   /**
-   * For a handover (core/purging/kv-purge-barrier.ts): delays new purges of key-value entries for a few seconds.
-   * Returns true if none is in progress. Otherwise none is delayed.
+   * Called before keys move between shards (core/purging/kv-purge-barrier.ts): delays new purges of key-value entries
+   * for a few seconds. Returns true if none is in progress. Otherwise none is delayed.
    */
   holdPairPurges(): Promise<boolean>;
   releasePairPurges(): Promise<void>;

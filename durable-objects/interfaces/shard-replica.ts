@@ -1,4 +1,6 @@
-// The RPC interface of a ShardReplica. Each replica of a group is one Durable Object.
+// The RPC interface of a ShardReplica, the Durable Object that is one replica of a shard (a replica group storing
+// cached responses and key-value entries). Edges call it for cache lookups, fill leases, reads and writes; its peers
+// call it to replicate. Field names are part of the wire protocol, which other releases must understand.
 
 import type { ExportConsistency } from '../../core/backup/export-lines.ts';
 import type { ShardLines } from '../../core/backup/shard-lines.ts';
@@ -77,7 +79,7 @@ export interface LookupQuery {
    * Requests the response with this tag, whatever its selecting fields: the origin has chosen it among those offered.
    */
   readonly tag?: string;
-  /** For a caller that keeps copies: the logged time of the newest change that it knows. */
+  /** Set by a caller that caches responses in memory: the log timestamp of the newest change that it knows. */
   readonly seenT?: number | undefined;
   /** A hit with a longer body gets `chunks` instead. Older releases send the body. */
   readonly chunksAbove?: number | undefined;
@@ -230,7 +232,7 @@ export type SubmitReply = ReplyEnvelope &
         readonly type: 'results';
         readonly results: readonly CommandResult[];
         readonly bookmark: Viewstamp;
-        /** Logged time of that entry; null or absent = unknown. */
+        /** The log timestamp of the entry at `bookmark`; null or absent = unknown. */
         readonly t?: number | null;
         /** The largest staleness bound of any reply that may not show these results yet. */
         readonly limitMs: number;
@@ -260,7 +262,7 @@ export interface LookupResult extends Aged {
   /** All responses stored for the key depend on the same request fields, so no other one could be selected. */
   readonly isOnlyChoice: boolean;
   readonly lease: FillToken | null;
-  /** The fetch of the key that is under way. */
+  /** The lease of another request that is already fetching the key. */
   readonly takenBy?: FillToken | null;
   /** With `lease` or `takenBy`: the pool that failed a fetch of the key shortly before that lease was granted. */
   readonly failedPool?: string;
@@ -274,7 +276,7 @@ export interface LookupResult extends Aged {
    */
   readonly isLeaseUnknown?: boolean;
   readonly bookmark: Viewstamp;
-  /** Objects of version 0.1.0 do not send it. */
+  /** How long the edge may cache the result in memory. Objects of version 0.1.0 do not send it. */
   readonly copy?: RetentionTerms;
 }
 
@@ -282,7 +284,10 @@ export interface LookupResult extends Aged {
 export interface RetentionTerms extends CacheValidity {
   /** How long it stays fresh; null = it is not fresh, or that is unknown. */
   readonly freshMs: number | null;
-  /** Of a fresh result, for a caller with `seenT`: `marksOfCopy` and `copyEndsAt`. Older releases send neither. */
+  /**
+   * The invalidation hashes (`marksOfCopy`) and expiry (`copyEndsAt`) of a fresh result, for a caller with `seenT`.
+   * Older releases send neither.
+   */
   readonly marks?: readonly number[];
   readonly endsT?: number;
 }
@@ -327,7 +332,7 @@ export type KvFound<Body = Uint8Array> =
       readonly etag: string;
       readonly writtenAt: number;
       readonly expireAt: number | null;
-      /** The group's logged time now. */
+      /** The group's current log timestamp. */
       readonly t: number;
       readonly tags: readonly string[];
       /** Replicas of earlier releases do not send it. */
@@ -350,7 +355,7 @@ export type SharedCallOutcome =
       readonly bookmark: Viewstamp;
       /** The request id was already known, and this is its original result. Version 0.1.0 does not send this. */
       readonly isRepeat?: boolean | undefined;
-      /** Only for a fill that was stored. */
+      /** How long the edge may cache the response in memory. Set only for a fill that was stored. */
       readonly copy?: CacheValidity | undefined;
     }
   | KvFound
@@ -371,7 +376,7 @@ export type BatchOutcome =
   | {
       readonly type: 'result';
       readonly result: CommandResult;
-      /** As for `SharedCallOutcome`. */
+      /** The request id was already known, and this is its original result. */
       readonly isRepeat?: boolean | undefined;
     }
   | KvFound
@@ -431,7 +436,7 @@ export interface ReplicaStatus {
   readonly bytes: number;
   /** The end of its log, by its own clock. Absent while it installs a snapshot, and in earlier releases. */
   readonly last?: Viewstamp & { readonly atMs: number };
-  /** As far as this replica knows. */
+  /** True if, as far as this replica knows, the group has lost its quorum. */
   readonly isMajorityLost?: boolean;
   /** Id of the unfinished restore. Only the primary of the marker's shard has it. */
   readonly restore?: string;

@@ -1,4 +1,5 @@
-// The RPC interface of the Telemetry object, a single one named "telemetry".
+// The RPC interface of Telemetry, the singleton Durable Object (named "telemetry") to which all isolates send their
+// request counts and events. The admin API reads statistics, metrics, events and request explanations from it.
 
 import type { Delivery } from '../../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
@@ -29,7 +30,7 @@ export interface TelemetryBatch {
     readonly durationsMs: readonly number[];
   })[];
   readonly events: readonly NewEvent[];
-  /** Absent if there was none. */
+  /** Absent if the isolate made no calls to shards. */
   readonly shardWork?: ShardWork;
   /** Explanations of single requests; absent if there are none. */
   readonly explanations?: readonly KeptExplanation[];
@@ -158,9 +159,9 @@ export interface TelemetryRpc {
   counted(): Promise<Counted>;
   /** By "POOL/BACKEND". */
   failingBackends(): Promise<readonly (readonly [string, PassiveHealth])[]>;
-  /** Of the last half hour to hour. `limit`: the most URLs, and the most tags. */
+  /** The most requested URLs and tags of the last 30 to 60 minutes, at most `limit` of each. */
   cacheUse(limit: number): Promise<RecentCacheUse>;
-  /** JSON; null if there is none with this id, or no longer. */
+  /** Returns the explanation as JSON, or null if it is unknown or has been dropped. */
   explanation(id: string): Promise<string | null>;
   /** JSON texts, newest first, for one route or for all. */
   explanations(route: string | null, limit: number): Promise<string[]>;

@@ -1,4 +1,5 @@
-// The call of a ShardReplica that serves as a witness of the Directory.
+// The RPC of a witness: one of two ShardReplica objects that keep a backup of the Directory's record (configuration and
+// shard map), from which the Directory recovers if its storage is lost or rolled back.
 import type { WitnessOffer, WitnessReply } from '../../core/directory/witnesses.ts';
 
 export interface WitnessRpc {

@@ -1,6 +1,7 @@
-// Executes all purges. It stores each request, has every affected shard commit it, and reports "done" only when all
-// have. Its alarm continues whatever a deadline or a restart left unfinished. A purge that is sent again joins the
-// running one or gets its report; it is never executed twice.
+// The purge coordinator, which executes all purges of cached responses and key-value entries. It stores each request,
+// has every affected shard commit it, and reports "done" only when all have. Its alarm continues whatever a deadline or
+// a restart left unfinished. A purge that is sent again joins the running one or gets its report; it is never executed
+// twice.
 
 import type { NewEvent } from '../../core/events/event.ts';
 import type { Intent } from '../../core/purging/intent.ts';
@@ -218,7 +219,10 @@ export class Purges {
     return [...singleReplicaCommits].filter(([{ groupId }]) => kept?.includes(groupId));
   }
 
-  /** Where the shard committed the purge, or null if it has not yet. */
+  /**
+   * Sends the purge to one shard. Returns the log position of its commit, `moved` if the shard map has changed, or null
+   * if it has not committed yet.
+   */
   async #purgeShard(
     purgeId: string,
     { group, commands }: ShardPurge<ShardGroup>,

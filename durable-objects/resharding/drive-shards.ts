@@ -1,5 +1,6 @@
-// One alarm of the resize driver, which runs the turns of core/resharding/driver. The driver stores nothing but its alarm,
-// which the Directory renews for as long as there is work, so the loss of its storage costs some seconds.
+// One alarm of the resize driver, the object that executes resharding jobs: it repeats `drive` (core/resharding/driver)
+// until it must pause or the alarm's budget is spent. The driver stores nothing but its alarm, which the Directory sets
+// again for as long as there is work, so the loss of its storage costs some seconds.
 import { drive } from '../../core/resharding/driver/drive.ts';
 import { type DriverEnv, Performer } from './perform.ts';
 

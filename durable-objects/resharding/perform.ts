@@ -1,5 +1,6 @@
-// Performs the calls that the resize driver yields (core/resharding/job/calls.ts). A failed call returns a result
-// instead of throwing.
+// The I/O of the resize driver. Its logic is written as generators that yield descriptions of calls
+// (core/resharding/job/calls.ts); this class makes those calls to the Directory, the shards and the purge coordinator.
+// A failed call returns a result instead of throwing.
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
 import { mayWait, yieldToClients } from '../../core/resharding/driver/yield-to-clients.ts';
@@ -28,7 +29,7 @@ const EMPTY_TIMEOUT_MS = 15_000;
 export class Performer {
   readonly #env: DriverEnv;
   readonly #shards: PrimaryClient;
-  /** Of the newest map that the Directory has shown. */
+  /** The epoch of the newest shard map that the Directory has returned. */
   #mapEpoch = 0;
   #view: JobView | null = null;
   /** Calls that may wait begin one by one, so that clients are served between them. */
@@ -54,7 +55,7 @@ export class Performer {
       this.#lastInLine = this.#lastInLine.then(() => this.run(yieldToClients()));
       await this.#lastInLine;
     } else if (call.type === 'request') {
-      // Final pages must not keep a shared thread from its sockets: other clients do not wait for the seal.
+      // Yield to the event loop, so that copying the final pages does not starve other clients on a shared thread.
       await sleep(0);
     }
     switch (call.type) {

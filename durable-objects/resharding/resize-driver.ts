@@ -1,5 +1,7 @@
-// The resize driver: the object that executes the Directory's job, step by step, in its alarm. The steps' code is
-// loaded at the first alarm, since most deployments never need it.
+// The resize driver: the Durable Object role that moves data between shards when their number changes or a backup is
+// restored. The job itself is stored in the Directory (the singleton that owns the shard map), which wakes the driver
+// with `remind`; the driver executes it step by step in its alarm. The steps' code is loaded at the first alarm, since
+// most deployments never need it.
 import type { DriverEnv } from './perform.ts';
 
 export class ResizeDriver {
@@ -29,7 +31,7 @@ export class ResizeDriver {
     } finally {
       this.#isRunning = false;
     }
-    // A reminder that came meanwhile may be about a newer state.
+    // A `remind` call that arrived meanwhile may be about a newer state, so run again at once.
     if (this.#isReminded) await this.#storage.setAlarm(Date.now());
     else if (atMs !== null) await this.#storage.setAlarm(atMs);
   }

@@ -1,6 +1,7 @@
-// Executes a batch of reads and writes inside the replica, in waves (core/replication/client/batch-waves). They succeed
-// together or are refused as a whole. A refused call may have been executed in part. That part is remembered by request
-// id, so repeating the call completes it.
+// Executes a client's batch of key-value reads and writes inside a shard replica. The operations run in waves
+// (core/replication/client/batch-waves), so that those on the same key keep their order. The reply has all results or
+// is a refusal of the whole call. A refused call may have been executed in part; that part is remembered by request id,
+// so repeating the call completes it.
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
@@ -84,7 +85,7 @@ export async function runBatch(
     return body === undefined ? { type: 'too-much' } : { ...outcome, body };
   }
 
-  /** In one step, so that all show the state after the same op. */
+  /** Reads all keys in one step, so that they show the state at the same log position. */
   function readAll(reads: readonly Read[]): Promise<(KvFound | ReplicaRefusal)[]> {
     const keys = reads.map(({ key }) => key);
     return readKeys(
@@ -104,7 +105,9 @@ export async function runBatch(
   }
 }
 
-/** For repeatable writes: what distinguishes each from the others of its key. O(ops × writes of a key). */
+/**
+ * Computes what distinguishes each repeatable write from the batch's other writes of its key. O(ops × writes of a key).
+ */
 function positionsOf(ops: readonly BatchOp[]): ReadonlyMap<BatchOp, BatchPosition> {
   const positions = new Map<BatchOp, BatchPosition>();
   const digestsByKey = new Map<string, string[]>();

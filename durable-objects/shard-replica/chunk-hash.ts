@@ -1,4 +1,5 @@
-// Chunks are found by the hash of their content, so a replica checks the hash of every chunk that it gets.
+// Integrity checks for chunks, the pieces in which large bodies are stored. Chunks are addressed by the SHA-256 of
+// their content, so a replica verifies the hash of every chunk that it gets from an edge or a peer.
 import type { Message } from '../../core/replication/state/messages.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
 

@@ -1,4 +1,5 @@
-// Counts at the primary what purges are about to cover, and lets other work run in between.
+// Counts at a shard's primary how many entries a purge is about to cover, for the purge's report or preview. It yields
+// to other work in between, and gives up if counting takes too long.
 import { countCovered } from '../../core/replication/reads/count-covered.ts';
 import type { PurgeSelector } from '../../core/replication/state/commands.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';

@@ -1,4 +1,5 @@
-// Reports the keys that a primary has evicted: the first ones at once, and later ones together after a pause.
+// Records events for operators with the number of key-value entries that a shard's primary has evicted in each
+// namespace: the first evictions at once, and later ones together at most every ten seconds.
 import type { NewEvent } from '../../core/events/event.ts';
 import { evictionEvent } from '../../core/events/evictions.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
@@ -15,7 +16,7 @@ export class EvictionReport {
     this.#record = record;
   }
 
-  /** Call it after each step. It takes the primary's counts. */
+  /** Call after each replication step. Takes the primary's eviction counts and resets them. */
   collect({ primary, identity }: Pick<ReplicaState, 'primary' | 'identity'>): void {
     if (primary === null || primary.evicted.size === 0) return;
     for (const [namespace, count] of primary.evicted) {

@@ -1,6 +1,6 @@
-// The shard's side of request coalescing: serves lookups that wait for another request's fetch
-// (core/replication/reads/held-lookups). They take no lease, so a caller that has left meanwhile delays no other
-// request.
+// The shard's side of request coalescing: holds a lookup until another request's origin fetch of the same key (its
+// "fill") has ended, and then looks up again (core/replication/reads/held-lookups). Waiting lookups take no fetch
+// lease, so a caller that has left meanwhile delays no other request.
 
 import { HeldLookups, type HoldEnd } from '../../core/replication/reads/held-lookups.ts';
 import type { ReplicaState } from '../../core/replication/state/replica-state.ts';
@@ -30,7 +30,10 @@ export class FillWaiters {
     return { type: 'ended' };
   }
 
-  /** Call it after each step. There is a timer only while lookups are held, since it keeps the object awake. */
+  /**
+   * Call after each replication step. Releases the lookups whose fetch has ended or whose wait has timed out. There is
+   * a timer only while lookups are held, since it keeps the object awake.
+   */
   settle(state: ReplicaState): void {
     const nowMs = Date.now();
     const dueAt = this.#held.releaseDue(state, nowMs);

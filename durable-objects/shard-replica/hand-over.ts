@@ -1,4 +1,5 @@
-// Handles the resize driver's handover requests inside the replica.
+// Passes the resize driver's requests during a handover (the migration of key-value entries to other shards) to the
+// replication core, and converts unexpected replies to refusals.
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import type { ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { checkStaged } from './chunk-hash.ts';

@@ -1,4 +1,5 @@
-// Joins a stored body from its chunks, in memory.
+// Reassembles a stored body from its content-addressed chunks into one buffer, for callers that cannot use a stream
+// (see read-body.ts for that).
 import type { Body } from '../../core/replication/state/commands.ts';
 
 export type ReadChunk = (hash: string) => Uint8Array | undefined;
@@ -16,7 +17,10 @@ export function joinBody(body: Body, readChunk: ReadChunk): Uint8Array {
   return joined;
 }
 
-/** Rows are applied only if their chunks are held, and chunks that a row names are not swept. */
+/**
+ * Throws if the chunk is missing. That should not happen: a row is applied only if its chunks are stored, and chunks
+ * that a row references are not garbage-collected.
+ */
 export function mustRead(hash: string, readChunk: ReadChunk): Uint8Array {
   const chunk = readChunk(hash);
   if (chunk === undefined) throw new Error(`Cannot read a body: its chunk ${hash} is gone`);

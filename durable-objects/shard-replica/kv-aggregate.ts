@@ -1,5 +1,6 @@
-// Aggregates a namespace's entries inside the replica. It scans them in short turns and yields in between, so that
-// other requests hardly wait.
+// Computes aggregates, including user-defined reducers, over a namespace's key-value entries inside a shard replica, so
+// that only the totals are sent to the edge. It scans in short slices ("turns") and yields to the event loop in
+// between, so that other requests hardly wait.
 import { INTEGER_BYTES_MAX, parseStoredInteger } from '../../core/replication/apply/apply-increment.ts';
 import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { WalkQuery } from '../../core/replication/state/client-requests.ts';
@@ -60,7 +61,8 @@ export async function foldKv(
 }
 
 /**
- * The read of an unused key makes sure that this replica may serve the request. `next` begins in the turn of its reply.
+ * First reads an unused key, which checks that this replica may serve the request at the required consistency. `next`
+ * is called synchronously with that reply.
  */
 async function afterRead<T>(
   replica: RunningReplica,
@@ -81,7 +83,7 @@ async function afterRead<T>(
   return begun.result;
 }
 
-/** `add` gets the rows in the turn in which they were read. */
+/** Scans one slice. `add` gets the rows synchronously, before any write can change them. */
 function walk(
   replica: RunningReplica,
   options: WalkQuery,

@@ -1,4 +1,5 @@
-// Collects the next lines of an export inside the replica, in short turns with pauses between them.
+// Reads a shard's next key-value entries as lines of an export or backup file. It runs inside the replica, in short
+// slices with pauses between them, so that other requests are served meanwhile.
 import { type ShardLines, ShardLinesCollector } from '../../core/backup/shard-lines.ts';
 import { survivingState } from '../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../core/replication/state/step.ts';

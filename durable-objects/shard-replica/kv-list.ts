@@ -1,5 +1,5 @@
-// Pages of keys, namespaces and key groups inside the replica. A read of an unused key comes first: it makes sure that
-// the replica may serve the page, and shows how fresh it is.
+// Lists key-value keys, namespaces and key groups inside a shard replica, one page at a time. A read of an unused key
+// comes first: it checks that the replica may serve the page at the required consistency.
 import { toReadFields } from '../../core/replication/client/read-level.ts';
 import { type NamesPage, namesPage } from '../../core/replication/reads/names.ts';
 import { survivingState } from '../../core/replication/reads/survivor.ts';
@@ -16,7 +16,7 @@ import type { RunningReplica } from './run-effects.ts';
 
 export type KvPage = Omit<Extract<KvPageReply, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
 
-/** One page of a namespace's keys, in the same turn as the read. */
+/** Returns one page of a namespace's keys, read synchronously after the consistency check. */
 export function pageKv(
   replica: RunningReplica,
   { need, namespace, prefix, after, limit }: KvPageRequest,

@@ -1,4 +1,5 @@
-// Key-value reads that have a call of their own: one key, whose value may be streamed, or many keys at one instant.
+// A shard replica's handlers for the key-value reads that have an RPC of their own, rather than being batched: one key,
+// whose value is streamed if it is large, or many keys at one instant.
 
 import {
   type EntriesQuery,
@@ -34,8 +35,8 @@ export async function readKv(
 }
 
 /**
- * A read of an unused key makes sure that this replica is the primary, and waits for the intents on the keys. They are
- * then read in the turn of its reply.
+ * A read of an unused key checks that this replica is the primary, and waits for uncommitted transactions (intents) on
+ * the keys. The keys are then read synchronously with its reply.
  */
 export async function readKvEntries(
   replica: RunningReplica,

@@ -1,4 +1,5 @@
-// Reads key-value entries inside the replica.
+// The helpers behind every key-value read in a shard replica: they submit reads to the replication core, which enforces
+// the consistency level, and convert its rows to replies.
 
 import { type ReadRequirement, toReadFields } from '../../core/replication/client/read-level.ts';
 import type { ReadSpan } from '../../core/replication/state/client-requests.ts';
@@ -10,8 +11,8 @@ import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 /**
- * Returns one result for each key, in order. `describe` is called in the turn of the reply, since a body may have to be
- * read.
+ * Returns one result for each key, in order. `describe` is called synchronously with the core's reply, since a body
+ * must be read before a write can replace it.
  */
 export function readKeys<T>(
   replica: RunningReplica,
@@ -39,7 +40,7 @@ export function readKeys<T>(
   return Promise.all(results);
 }
 
-/** Converts the outcome of a read to the entry that it found. Call it in the turn of the reply; see `readKeys`. */
+/** Converts the outcome of a read to the entry that it found. Call it synchronously with the reply; see `readKeys`. */
 export function describeKv<T>(
   { state }: Pick<RunningReplica, 'state'>,
   outcome: RequestOutcome,

@@ -1,6 +1,7 @@
-// A cache lookup inside the replica: it reads the stored variants of a URL, gets the decision of core/cache and, if
-// that needs a fetch, takes a lease. All of it happens in one turn, so that nothing can change between the read and the
-// lease.
+// A cache lookup inside a shard replica: it reads the stored variants of a URL and lets core/cache decide between hit,
+// revalidation and miss. If the origin must be fetched, it takes a lease, which makes other requests wait for that
+// fetch (or only a token, which permits storing the response). All of it is synchronous, so that nothing can change
+// between the read and the lease.
 
 import { isRangeRequest } from '../../core/cache/bypass.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
@@ -121,8 +122,8 @@ function settle(run: () => void, reject: (error: unknown) => void): void {
 }
 
 /**
- * Call it in the turn of the read's reply. If `budget` is null, a body may have any length, and is streamed if it is
- * large.
+ * Call it synchronously with the read's reply. If `budget` is null, a body may have any length, and is streamed if it
+ * is large.
  */
 function completeLookup(
   replica: RunningReplica,
@@ -156,14 +157,14 @@ function completeLookup(
   }
 }
 
-/** If an reply is not read, its stream must not stay open. */
+/** Cancels the body of a reply that will not be read, so that its stream does not stay open. */
 export function cancelBody(reply: { readonly type: string; readonly body?: unknown }): void {
   if (reply.body instanceof ReadableStream) reply.body.cancel().catch(() => {});
 }
 
 /**
- * Call it with the outcomes that a call returns in this turn: the runtime copies them before the next. Bodies that are
- * left to the garbage collector cause full collections.
+ * Frees the bodies on the next tick, by when the runtime has copied them. Call it just before the RPC returns these
+ * outcomes. Bodies that are left to the garbage collector cause full collections.
  */
 export function freeOnceSent(outcomes: readonly LookupOutcome[]): void {
   const bodies = outcomes.flatMap((one) =>
@@ -243,7 +244,7 @@ function decide(
   };
 }
 
-/** `row` is the one that the reply contains. */
+/** Computes for how long the edge may keep the result in its memory. `row` is the one that the reply contains. */
 function retentionTermsOf(
   { state }: RunningReplica,
   { appliedT, changedT, boundMs, changes, latestT }: Extract<ClientReply, { type: 'rows' }>,

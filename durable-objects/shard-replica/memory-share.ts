@@ -1,11 +1,12 @@
-// Limits how much one replica keeps in memory: its store's caches, and what is applied but not yet written. The limit
-// depends on the replica's share of the isolate.
+// Applies one replica's memory budget to its store's caches and to its overlay (changes that are applied but not yet
+// written). Replicas in the same isolate share its memory, so the budget is a fraction that changes as they come and go
+// (storage/isolate-shares.ts).
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
 import { REPLICA_SHARES, type Sharer } from '../storage/isolate-shares.ts';
 import type { SqliteStore } from '../storage/sqlite-store.ts';
 import type { RunningReplica } from './run-effects.ts';
 
-/** For all replicas in an isolate. A single one keeps to its own limit. */
+/** The limit for the overlays of all replicas in an isolate together. Each also keeps to its own limit. */
 const OVERLAYS_BYTES_MAX = 16 * 1024 * 1024;
 
 export class MemoryShare implements Sharer {

@@ -1,5 +1,6 @@
-// Sends chunks by their hashes, to an edge that is missing them. Chunks outlive their row until the next sweep, so a
-// download can end as it began although the response was replaced, purged or ceded meanwhile.
+// Serves chunks of a large cached body by their hashes, to an edge that got the hashes from an earlier lookup and lacks
+// the bytes. Chunks outlive their row until the next garbage collection, so a download can finish although the response
+// was replaced, purged or moved to another shard meanwhile.
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { isMoved } from '../../core/sharding/group-call.ts';
 import type { LookupQuery, LookupResult, NamedChunks, ReplicaRefusal } from '../interfaces/shard-replica.ts';

@@ -1,7 +1,8 @@
-// Tracks the newest versions of configuration, health and shard map that any caller has sent to this object. It does
-// not use them, but piggybacks them on every reply, so that an outdated edge learns of newer ones from the shards that
-// it calls anyway. While it gets many calls, it also polls the Directory on behalf of all its edges. Its replies state
-// how long ago that was, so the edges need not poll.
+// Spreads version numbers, to take load off the Directory (the singleton that stores the configuration). A replica
+// tracks the newest versions of configuration, health and shard map that any caller has sent, and piggybacks them on
+// every reply, so that an outdated edge learns of newer ones from the shards that it calls anyway. While it gets many
+// calls, it also polls the Directory on behalf of all its edges. Its replies state how long ago that was, so the edges
+// need not poll.
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { LatestVersions } from '../interfaces/directory.ts';
@@ -11,14 +12,14 @@ import type { EdgeHeader } from '../interfaces/shard-replica.ts';
 const POLL_INTERVAL_MS = 600;
 /** If this object is called less often than edges poll the Directory themselves, it would save them nothing. */
 const BUSY_MS = 1_200;
-/** Nor would it if a single edge only looks up a response and then stores it. */
+/** Polling starts after this many calls in a row, since one edge alone makes two: a lookup and a store. */
 const BUSY_CALLS = 3;
 
 export class NewestVersions {
   #newest: EdgeHeader = { protocol: PROTOCOL_VERSION, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
   readonly #poll: () => Promise<LatestVersions>;
   readonly #backoff = new Backoff({ next: Math.random });
-  /** Most calls in a row without a pause. */
+  /** The number of calls in a row without a pause of `BUSY_MS`. */
   #calls = 0;
   #calledAt = Number.NEGATIVE_INFINITY;
   #polledAt = Number.NEGATIVE_INFINITY;

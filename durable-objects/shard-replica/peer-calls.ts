@@ -1,5 +1,5 @@
-// Calls to the other replicas of the group. A stub is kept until a call through it fails: from then on every call
-// through it would fail.
+// A replica's RPC client for the other replicas of its shard. A stub is reused until a call through it fails, because
+// from then on every call through it would fail.
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { ReplicaInfo } from '../interfaces/directory.ts';
 import type { ReplicaAddress, ShardReplicaRpc } from '../interfaces/shard-replica.ts';

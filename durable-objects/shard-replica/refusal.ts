@@ -1,4 +1,5 @@
-// Turns refusals of the core, and time-outs, into the refusals that callers of a replica get.
+// Converts the replication core's rejections (such as "not the primary" or "overloaded") and timeouts into
+// `ReplicaRefusal`, the RPC reply by which a caller decides whether and where to retry.
 import { isRefusal } from '../../core/replication/state/client-requests.ts';
 import type { ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import type { RequestOutcome } from './run-effects.ts';
@@ -10,7 +11,7 @@ export function refusalOf(outcome: RequestOutcome): ReplicaRefusal {
   throw new Error(`Cannot make a refusal from a reply of type "${outcome.reply.type}"`);
 }
 
-/** Refuses a whole call of which a part was executed. */
+/** Flags a refusal if some of the call's commands were executed nevertheless. */
 export function markPartlyDone(refusal: ReplicaRefusal, isPartlyDone: boolean): ReplicaRefusal {
   return isPartlyDone ? { ...refusal, isPartlyDone } : refusal;
 }

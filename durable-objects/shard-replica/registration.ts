@@ -1,7 +1,7 @@
-// Registers a new replica with the Directory. The object writes a random nonce, the Directory records it, and only then
-// does the object have an identity to vote with. If the Directory has another nonce on record, this storage has
-// replaced a lost one. Then the Directory raises the incarnation, and the replica does not vote before its group has
-// readmitted it (core/replication).
+// Registers a new shard replica with the Directory, the singleton that stores the shard map. The object writes a random
+// nonce, the Directory records it, and only then does the object have an identity to vote with (`born` means
+// registered). If the Directory has another nonce on record, this storage has replaced a lost one. Then the Directory
+// raises the incarnation, and the replica does not vote before its group has readmitted it (core/replication).
 
 import { within } from '../../runtime/waiting.ts';
 import type { DirectoryRpc, RegistrationReply, ReplicaInfo } from '../interfaces/directory.ts';
@@ -11,8 +11,8 @@ import type { SqliteStore } from '../storage/sqlite-store.ts';
 export type RegistrationOutcome =
   | { readonly type: 'born'; readonly incarnation: number }
   /**
-   * `unborn`: the Directory did not reply. `moved`: the replica's group has left the shard map, so the caller's map is
-   * outdated.
+   * `unborn`: not registered yet, because the Directory did not reply or the nonce was superseded. `moved`: the
+   * replica's group has left the shard map, so the caller's map is outdated.
    */
   | { readonly type: 'unborn' | 'moved' };
 
@@ -73,8 +73,8 @@ export class Registration {
       });
       return { type: 'born', incarnation };
     }
-    // The nonce belongs to an earlier storage: this one was rolled back to before its replica was lost. With a new
-    // nonce it may register again.
+    // The storage was restored from an older incarnation, whose nonce has been replaced since. With a new nonce it may
+    // register again.
     if (reply?.type === 'superseded') this.#deps.transaction(() => this.#record.resetNonce());
     this.#retryAt = this.#deps.now() + RETRY_AFTER_MS;
     this.#lastFailure = { type: reply?.type === 'unknown-member' ? 'moved' : 'unborn' };
@@ -111,7 +111,7 @@ export class RegistrationRecord {
     this.#sql = sql;
   }
 
-  /** The nonce of this storage. It stays the same as long as the storage exists. */
+  /** Returns the nonce of this storage, and creates it on first use. It stays the same until `resetNonce`. */
   nonce(): string {
     const row = this.#row();
     if (row !== undefined) return row.nonce;

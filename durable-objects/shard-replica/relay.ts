@@ -1,5 +1,6 @@
-// Relays a request that this replica refused to the primary, if the caller cannot reach it, and returns the primary's
-// reply. One hop only: a relayed request is not relayed again.
+// Forwards to the shard's primary a request that this replica cannot serve, if the caller has set `relay` because it
+// cannot reach the primary itself, and returns the primary's reply. One hop only: a relayed request is not relayed
+// again.
 import { relayTarget } from '../../core/replication/backup/relay.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -118,7 +119,10 @@ export class Relay {
   }
 }
 
-/** False if a part was done here: the next replica could then report that nothing was done at all. */
+/**
+ * True if the refusal means that the primary should get the request. False if a part was done here: the next replica
+ * could then report that nothing was done at all.
+ */
 export function isForPrimary({ type, isPartlyDone }: Pick<FailedTry, 'isPartlyDone'> & Typed): boolean {
   return isPartlyDone !== true && FOR_THE_PRIMARY.has(type as FailedTry['type']);
 }
@@ -155,7 +159,7 @@ function isLocalRefusal<A extends object>(reply: A | ReplicaRefusal): reply is R
   return !('header' in reply);
 }
 
-/** For the call that passes a request on. */
+/** Returns the header for the forwarded call, which must not be relayed again. */
 export function withoutRelay({ relay: _, suspects: __, ...header }: EdgeHeader): EdgeHeader {
   return header;
 }

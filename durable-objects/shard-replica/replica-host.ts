@@ -1,5 +1,6 @@
-// The lifecycle of one replica in its Durable Object: it opens the storage, registers it with the Directory, boots the
-// replication core, and restarts the object after a failure. Nothing is served before these steps, in this order.
+// The lifecycle of one shard replica in its Durable Object: it opens the storage, registers it with the Directory (the
+// singleton that stores the shard map), boots the replication core, and restarts the object after a failure. Nothing is
+// served before these steps, in this order.
 
 import { RollbackDetector } from '../../core/purging/rollback-detector.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
@@ -81,7 +82,10 @@ export class ReplicaHost {
     this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
   }
 
-  /** Boots or registers the replica if necessary, and passes on what the edge's header reports. */
+  /**
+   * Boots or registers the replica if necessary, and passes on what the edge's header reports. If a shard's only
+   * replica lacks the newest purge, its storage was rolled back, and this wipes it.
+   */
   async ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
     this.#newestVersions.observe(header, Date.now());
@@ -103,7 +107,10 @@ export class ReplicaHost {
     return ready;
   }
 
-  /** Null until the Directory has registered this storage. */
+  /**
+   * Returns the running replica, and boots it on first use. Returns null until the Directory has registered this
+   * storage.
+   */
   bootIfRegistered(): Ready | null {
     if (this.#running !== null) return this.#running;
     const replicas = this.#registrationRecord.members();
@@ -154,8 +161,9 @@ export class ReplicaHost {
     );
 
   /**
-   * The stored data stays: a replica that waits for readmission may start with it. An abort loses what is not durable
-   * yet, and the replica sends nothing more meanwhile.
+   * Resets the nonce and restarts, so that the replica registers as a new incarnation. The stored data stays: a replica
+   * that waits for readmission may start with it. An abort loses what is not durable yet, so it waits for the sync, and
+   * the replica sends nothing more meanwhile.
    */
   #onStorageLost(): void {
     this.#parts.ctx.storage.transactionSync(() => this.#registrationRecord.resetNonce());
@@ -164,7 +172,10 @@ export class ReplicaHost {
     this.#parts.ctx.storage.sync().then(abort, abort);
   }
 
-  /** The abort would end the report, so it comes after it. No other event reaches the object meanwhile. */
+  /**
+   * Records the failure and restarts the object. The event comes first, because the abort would cancel the call. No
+   * other event reaches the object meanwhile.
+   */
   #onFailure({ shard, memberId: member, groupId: group }: Identity, cause: string): void {
     if (this.#parts.isWiped()) return;
     console.error(`Replica ${member} of shard ${shard} failed and is restarting: ${cause}`);

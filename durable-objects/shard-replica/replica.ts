@@ -1,5 +1,6 @@
-// The calls that one replica of a shard serves. Each becomes an event of the running replica (replica-host.ts), or is
-// relayed to the primary. core/replication decides about the protocol, core/cache about stored responses.
+// The RPC handlers of one replica of a shard: cache lookups, key-value reads and writes, fetch leases and replication
+// messages. Each call becomes an event of the running replica (replica-host.ts), or is relayed to the primary.
+// core/replication decides about the protocol, core/cache about stored responses.
 
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';

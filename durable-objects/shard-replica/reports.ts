@@ -1,4 +1,5 @@
-// What a replica reports about itself: to the Directory that it is near capacity, and its events to Telemetry.
+// What a shard replica reports about itself: to the Directory that it is near capacity, which may start an automatic
+// resize, and its events to Telemetry for operators.
 
 import type { NewEvent } from '../../core/events/event.ts';
 import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';

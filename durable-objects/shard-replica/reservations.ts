@@ -1,6 +1,7 @@
-// Prevents the starvation of read-modify-write operations. A writer that reads first would always lose against a stream
-// of writes that do not, such as EXPIRE against INCR. It may reserve the key: then those wait here for a moment. To the
-// replication that is only a slow network, so nothing is stored.
+// Prevents the starvation of optimistic read-modify-write operations. A writer that reads first would always lose
+// against a stream of unconditional writes, such as EXPIRE against INCR. It may reserve the key: then unconditional
+// writes wait at this replica for a moment. To the replication protocol that looks like a slow network, so nothing is
+// stored.
 import type { Command, EntryWrite } from '../../core/replication/state/commands.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { BatchOp, Reservation, SharedCallOp } from '../interfaces/shard-replica.ts';
@@ -32,7 +33,10 @@ export class Reservations {
     this.#byKey.set(key, { id, ended, end: () => resolve(true) });
   }
 
-  /** Calls `next` at once unless the call must wait. One with a conditional write of the key may be the holder's. */
+  /**
+   * Calls `next` once the reservations of the written keys have ended. A call with a conditional write of such a key
+   * does not wait, since it may be the holder's.
+   */
   runWhenUnreserved<T>(ops: readonly (SharedCallOp | BatchOp)[], next: () => Promise<T>): Promise<T> {
     if (this.#byKey.size === 0) return next();
     const writes = ops

@@ -1,7 +1,7 @@
-// Runs the replication core and executes the effects of its steps. One event is one step, and its writes are one
-// transaction. Then its messages and replies leave in order, held back by the runtime's output gate until the
-// transaction is durable. The protocol's decisions are not made here: the reply to a call, or its failure, is the next
-// event.
+// The I/O shell around the replication core, a pure state machine that turns each event into a list of effects
+// (persist, send, reply, set a timer). One event is one step, and its writes are one transaction. Then its messages and
+// replies leave in order, held back by the runtime's output gate until the transaction is durable. The protocol's
+// decisions are not made here: the reply to a call, or its failure, is the next event.
 import { freshMsOf } from '../../core/cache/stored-response.ts';
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
 import type {
@@ -35,7 +35,7 @@ export interface ReplicaDeps {
   readonly nonce: string;
   /** Watchers of key-value entries stayed connected while the object was not in memory. */
   readonly isWatched?: boolean;
-  /** Called when nothing is left to do at once. The state is that of the last step. Must not throw. */
+  /** Called after the queued events have been processed, with the resulting state. Must not throw. */
   onStep?(state: ReplicaState): void;
   readonly storage: {
     transactionSync(body: () => void): void;
@@ -77,8 +77,8 @@ const TIMED_OUT: RequestOutcome = { type: 'timed-out' };
 export const REQUEST_TIMEOUT_MS = 5_000;
 
 /**
- * Most entries in flight. Each costs three objects a transaction and two of them a call, so fewer and fuller entries
- * carry more commands. With two, one is on its way while the next fills.
+ * The most log entries in flight. Each costs three objects a transaction and two of them a call, so fewer and fuller
+ * entries carry more commands. With two, one is on its way while the next fills.
  */
 const WINDOW_MAX = 2;
 
@@ -140,8 +140,8 @@ export class RunningReplica {
   }
 
   /**
-   * `callback` is called exactly once. If the reply is known at once, that is in this very turn, and requests that the
-   * callback makes are handled before any other event can reach the replica. It must not throw.
+   * `callback` is called exactly once. If the reply is known at once, it is called synchronously, and requests that it
+   * makes are handled before any other event can reach the replica. It must not throw.
    */
   requestThen(request: ClientRequest, callback: Callback): void {
     const id = this.#registerWaiter(callback);
@@ -205,7 +205,7 @@ export class RunningReplica {
     return this.#lastId;
   }
 
-  /** Steps never nest: a request that a reply's callback makes is the next event in the same turn. */
+  /** Steps never nest: a request that a reply's callback makes is queued, and processed before this call returns. */
   #dispatch(event: ReplicaEvent): void {
     if (this.#hasFailed) throw new Error('This replica has failed, and is about to restart');
     this.#events.push(event);

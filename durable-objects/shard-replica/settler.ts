@@ -1,4 +1,6 @@
-// Makes the calls by which a primary ends overdue transactions (core/transactions/settle).
+// Resolves cross-shard transactions that their coordinating edge left in doubt. On a primary's alarm it makes the calls
+// to other shards that core/transactions/settle asks for, and records an event for keys whose outcome was lost in a
+// shard reset.
 import type { NewEvent } from '../../core/events/event.ts';
 import { seededRandom } from '../../core/random.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
@@ -20,7 +22,7 @@ export interface SettlerParts {
   record(event: NewEvent): Promise<void>;
 }
 
-/** Time for a failover. */
+/** Long enough for a failover. */
 const CALL_MS = 4_000;
 const KEYS_REPORTED_MAX = 20;
 

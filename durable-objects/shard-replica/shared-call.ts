@@ -1,5 +1,6 @@
-// Executes the operations of several requests that the edge sent in one call. Unlike those of a batch (batch.ts) they
-// are independent: each succeeds or is refused by itself.
+// Executes in a shard replica the reads and commands of several unrelated requests that the edge has combined into one
+// RPC to save calls. Unlike those of a client's batch (batch.ts) they are independent: each succeeds or is refused by
+// itself.
 
 import { toReadFields } from '../../core/replication/client/read-level.ts';
 import type { ClientRequest } from '../../core/replication/state/client-requests.ts';
@@ -41,7 +42,7 @@ export function runSharedCall(
     replica.requestEach(
       ops.map((op, i) => ({
         request: requestOf(op),
-        // Called in the turn of the reply, since a body may have to be read.
+        // The callback runs synchronously with the reply, so the body is read before a write can replace it.
         callback: (outcome) => {
           try {
             outcomes[i] = outcomeOf(op, outcome);

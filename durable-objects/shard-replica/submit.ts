@@ -1,5 +1,6 @@
-// Submits the commands of one call inside the replica. They succeed together, or the call is refused as a whole. What a
-// refused call has done is remembered by request id, so repeating the call completes it.
+// Submits the commands (writes, fills, purges) of one RPC to the shard's replicated log and collects their results. If
+// any is refused, the reply is a refusal of the whole call, although others may have run. Those are remembered by
+// request id, so repeating the call completes it.
 
 import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
@@ -10,7 +11,7 @@ import { markPartlyDone, refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
 export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
-  /** Of each result: whether it is that of an earlier call. */
+  /** For each result, whether it is the remembered result of an earlier call with the same request id. */
   readonly repeats: readonly boolean[];
 };
 

@@ -55,7 +55,7 @@ export class Watchers {
     this.#reply([[socket, open]], state);
   }
 
-  /** Call it after each step. Watchers are notified in a separate turn, so that no write waits for them. */
+  /** Call after each replication step. Watchers are notified from a timer, so that no write waits for them. */
   check(state: ReplicaState): void {
     if (state.head.applied === this.#checkedOp || this.#isDue) return;
     if (this.#open().size === 0) {

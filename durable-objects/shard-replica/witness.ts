@@ -1,5 +1,6 @@
-// A ShardReplica as a witness: it keeps one copy of the Directory's record, and belongs to no group. A class of its own
-// would need a migration in every user's wrangler.toml.
+// The witness role of the ShardReplica class: it keeps a backup of the Directory's record (configuration and shard
+// map), and returns it if the Directory has fallen behind. It belongs to no shard. A class of its own would need a
+// migration in every user's wrangler.toml.
 import type { Position } from '../../core/directory/position.ts';
 import {
   isAhead,

@@ -1,4 +1,5 @@
-// The parts of an export, for an object that writes one.
+// Reads an export of the configuration and all key-value data part by part, for the backup driver. core/backup decides
+// what a part contains; this file calls the shards' primaries and computes each part's checksum.
 
 import type { ExportCall, LinesReply } from '../../core/backup/export-calls.ts';
 import type { DraftPart, ExportFailure, ExportPart } from '../../core/backup/export-parts.ts';
@@ -9,7 +10,7 @@ import { sleep } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { PrimaryClient } from './primary-client.ts';
 
-/** Time for a failover. */
+/** Long enough for a failover. */
 const DEADLINE_MS = 9_000;
 
 /** `config`: the document as it was written. */

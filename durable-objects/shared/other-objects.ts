@@ -1,4 +1,5 @@
-// How Durable Objects reach the singleton objects and the health monitors. All objects have the same environment.
+// The stubs by which one Durable Object calls others: the Directory (configuration and shard map), its witnesses (its
+// backups), Telemetry, the health monitors, and the replicas of a retired shard. All objects have the same environment.
 
 import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';

@@ -1,4 +1,5 @@
-// Calls the primaries of shards from an object, by the same retry loop as the edge.
+// The client by which Durable Objects (the purge coordinator, the backup and resize drivers, other replicas) call a
+// shard's primary. It finds the primary and retries across a failover with the same loop as the edge.
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
@@ -55,7 +56,7 @@ type Send<A> = (stub: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) =
 
 const STATUS_MS = 3_000;
 
-/** `Rpc`: the calls that are needed of it. */
+/** Returns the stub and the address of one replica. `Rpc` is the interface that the caller needs of it. */
 export function replicaAt<Rpc>(
   namespace: DurableObjectNamespace,
   { shard, members: replicas, newestPurge }: ShardGroup,

@@ -1,5 +1,6 @@
-// When self-hosted, notifies the starter if SQLite finds an object's database corrupt. workerd only throws the error,
-// and callers catch it as they do any other.
+// When self-hosted, tells the supervisor process, by a marked line on stderr, that SQLite has found an object's
+// database corrupt. It wraps `sql.exec` for that, because workerd only throws the error, and callers catch it as they
+// do any other.
 import { CORRUPTION, corruptionLine } from '../../core/events/corruption-line.ts';
 
 const REPEAT_MS = 1_000;
@@ -7,7 +8,9 @@ const REPEAT_MS = 1_000;
 type Row = Record<string, SqlStorageValue>;
 type Guard = <T>(read: () => T) => T;
 
-/** Covers every later statement of the object. `key`: what the starter has set ROUNDEL_CORRUPTION_KEY to. */
+/**
+ * Covers every later statement of the object. `key` is the value that the supervisor has set in ROUNDEL_CORRUPTION_KEY.
+ */
 export function reportCorruption(ctx: DurableObjectState, className: string, key: string): void {
   const { sql } = ctx.storage;
   const exec = sql.exec.bind(sql);

@@ -1,4 +1,5 @@
-// Chunks of large bodies in SQL, found by the SHA-256 of their content.
+// A shard replica's SQL table of chunks, the pieces in which large bodies are stored, addressed by the SHA-256 of their
+// content.
 
 export class ChunkTable {
   readonly #sql: SqlStorage;
@@ -33,7 +34,10 @@ export class ChunkTable {
     );
   }
 
-  /** O(chunks, and the rows and entries that name some). */
+  /**
+   * Garbage-collects chunks staged before `stagedBefore` that no row or log entry references and that are not in
+   * `spared`. O(chunks, and the rows and entries that reference some).
+   */
   sweep(stagedBefore: number, spared: readonly string[]): void {
     this.#sql.exec(
       `DELETE FROM chunks WHERE stagedAt < ? AND hash NOT IN (SELECT value FROM json_each(?)) AND hash NOT IN (

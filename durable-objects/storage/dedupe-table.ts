@@ -28,7 +28,7 @@ type StoredRow = [
 export class DedupeTable {
   readonly #sql: SqlStorage;
   readonly #tablesMax: number | undefined;
-  /** null = not filled yet. */
+  /** Null until it is loaded. */
   #index: RunIndex | null = null;
   /** The number of the run written last; null = not looked up yet. */
   #lastRun: number | null = null;
@@ -71,7 +71,10 @@ export class DedupeTable {
     }
   }
 
-  /** No earlier run has a row of this op or a later one. A binary search, since an index would cost a row for each run. */
+  /**
+   * Returns the first run that may have a row of this op or a later one. It is a binary search, since an index would
+   * cost a row for each run.
+   */
   #runReaching(op: number): number {
     const ends = this.#sql
       .exec<{ low: number | null; high: number | null }>(
@@ -96,7 +99,10 @@ export class DedupeTable {
     return found.toArray()[0]?.lastOp ?? null;
   }
 
-  /** In op order, after all earlier ones. If an id comes twice, the later one counts. O(rows). */
+  /**
+   * Appends rows, which must be in op order and follow all earlier ones. If an id comes twice, the later one counts.
+   * O(rows).
+   */
   put(rows: readonly DedupeRow[]): void {
     const texts = rows.map(textOf);
     for (let first = 0, end = 0; first < rows.length; first = end) {
@@ -111,7 +117,10 @@ export class DedupeTable {
     }
   }
 
-  /** Ops and logged times grow from run to run. So the runs to remove are those before the first one that stays. */
+  /**
+   * Deletes old runs. Ops and log timestamps grow from run to run, so the runs to remove are those before the first one
+   * that stays.
+   */
   prune({ beforeT, beforeOp, limit }: PruneWrite): void {
     this.#sql.exec(
       `DELETE FROM dedupeRuns WHERE run < (SELECT min(run) FROM dedupeRuns) + ?1 AND run < coalesce(
@@ -149,7 +158,7 @@ export class DedupeTable {
     return content === undefined ? undefined : rowsOfRun(content).findLast((row) => row.reqId === reqId);
   }
 
-  /** O(ids before it). Compares only hashes until one fits. */
+  /** Searches the runs up to `run`, which the index has dropped, by their stored hashes. O(ids before it). */
   #findUpTo(run: number, hash: number, reqId: string): DedupeRow | undefined {
     const runs = this.#sql
       .exec<{ run: number; hashes: ArrayBuffer }>(

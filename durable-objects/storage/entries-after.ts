@@ -37,7 +37,7 @@ export function kvEntriesAfter(
   return found;
 }
 
-/** Of all namespaces, in the order of the keys. "l" is the character after the one that they begin with. */
+/** Lists the entries of all namespaces in key order. Their keys begin with "k", so "l" is the upper bound. */
 export function kvEntriesFrom(sql: SqlStorage, from: string, limit: number): RowHead[] {
   const query = `SELECT ${HEAD_COLUMNS} FROM rows WHERE key >= max(?, 'k') AND key < 'l' ORDER BY key LIMIT ?`;
   return sql.exec<HeadColumns>(query, from, limit).toArray().map(headOf);
@@ -69,7 +69,10 @@ function openRun(sql: SqlStorage, ofLength: string, prefix: string, after: strin
   return advance(run, prefix) ? [run] : [];
 }
 
-/** False at its end, since names with the prefix follow one another. */
+/**
+ * Moves to the run's next row. Returns false at its end or at the first name without the prefix, since names with the
+ * prefix are adjacent.
+ */
 function advance(run: Run, prefix: string): boolean {
   const { done, value } = run.rows.next();
   if (done) return false;

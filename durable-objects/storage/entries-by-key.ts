@@ -1,6 +1,6 @@
-// Scans a namespace's key-value entries in the order of their keys: one search in the index for each length of names
-// that exists, and then row after row. Walks read hundreds of thousands, so only what they need is read, and as lists:
-// objects with names would take twice as long.
+// Scans a namespace's key-value entries in a replica's SQLite for aggregation, in the order of their stored keys (by
+// length of the name, then by name; entries-after.ts lists by name). Scans read hundreds of thousands of rows, so only
+// the needed columns are read, and as arrays: objects would take twice as long.
 import type { Body, RowAddress } from '../../core/replication/state/commands.ts';
 import type { EntryWalk, WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';

@@ -1,4 +1,6 @@
-// The one row of the `head` table, as the core sees it.
+// Converts the single row of the `head` table, which holds a replica's durable metadata (identity, view, commit and
+// apply positions, size totals), to the `DurableHead` that the replication core boots from. Names that end in T are log
+// timestamps.
 import type { DurableHead } from '../../core/replication/state/store.ts';
 import type { LogEnds } from './log-table.ts';
 
@@ -30,7 +32,9 @@ export type HeadRow = {
   boundMaxMs: number;
   changedT: number;
   clockT: number;
-  /** `appliedT` as it was when these two were written: older code writes it without them. */
+  /**
+   * The value of `appliedT` when `changedT` and `clockT` were last written. Older code updates `appliedT` without them.
+   */
   notedT: number;
   /** JSON; null before any readmission. */
   incarnations: string | null;

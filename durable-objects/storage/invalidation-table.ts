@@ -1,5 +1,6 @@
-// Stamps of purges in SQL, one row for each scope. Every use of an entry looks up the scopes that cover it. While
-// there are no rows for a kind of scope, nothing is looked up for it. Recent results, found or not, are remembered.
+// A replica's SQL table of purges, with one row for each purged scope (such as a tag or a prefix) and the log position
+// of its purge. A purge does not delete entries at once: every use of an entry looks up the scopes that cover it. While
+// there are no rows for a kind of scope, nothing is looked up for it. Recent results, found or not, are cached.
 
 import { LruMap } from '../../core/lru-map.ts';
 import type { ScopeKind } from '../../core/replication/state/commands.ts';
@@ -17,7 +18,7 @@ const REMEMBERED_MAX = 4_096;
 
 export class InvalidationTable {
   readonly #sql: SqlStorage;
-  /** null: there is none. */
+  /** A null value records that the scope has no row. */
   readonly #recent = new LruMap<string, Invalidation | null>(REMEMBERED_MAX);
   /** null = not counted yet. */
   #counts: Record<ScopeKind, number> | null = null;
@@ -69,7 +70,7 @@ export class InvalidationTable {
     this.#recent.set(scope, row);
   }
 
-  /** O(invalidations). */
+  /** Deletes the expired rows up to the log position `upTo`. O(invalidations). */
   prune({ upTo, beforeT }: PruneWrite): void {
     this.#sql.exec(
       'DELETE FROM invalidations WHERE (view, op) <= (?, ?) AND goesAt < ?',

@@ -4,12 +4,12 @@
 // counts it against its own budget.
 import type { Replicas } from '../../core/memory-budget.ts';
 
-/** What all parts add up to: 16 MiB each of recently read rows, unwritten changes and eviction ranks. */
+/** The budget of all replicas together: 16 MiB each of recently read rows, unwritten changes and eviction ranks. */
 export const ALL_PARTS_BYTES = 48 * 1024 * 1024;
 
 /** An object whose memory grows and shrinks with its share. */
 export interface Sharer {
-  /** `fraction`: above 0, at most 1. Whatever exceeds it must be dropped at once. */
+  /** `fraction` of the budget is above 0 and at most 1. Whatever exceeds it must be dropped at once. */
   resize(fraction: number): void;
 }
 

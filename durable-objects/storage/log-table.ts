@@ -13,7 +13,7 @@ import { ITEMS_PART_BYTES } from './schema.ts';
 export interface LogEnds {
   readonly before: Viewstamp;
   readonly last: Viewstamp;
-  /** Logged time of the last entry; null if there is none. */
+  /** The log timestamp of the last entry; null if there is none. */
   readonly lastT: number | null;
   readonly bytes: number;
 }
@@ -34,7 +34,7 @@ export class LogTable {
   readonly #sql: SqlStorage;
   /** `total` of the last entry; null = not looked up yet. */
   #total: number | null = null;
-  /** As in the head; null = not looked up yet. */
+  /** The position before the log's first entry, cached from the `head` table; null until it is read. */
   #cutAt: (Viewstamp & { readonly total: number }) | null = null;
   /** Op of the first row, truncated or not; null = not looked up yet. */
   #firstRow: number | null = null;
@@ -164,7 +164,7 @@ export class LogTable {
     this.#firstRow = null;
   }
 
-  /** Whether the first row may be overwritten. It then becomes the last. */
+  /** Claims the first row for overwriting, if it has been truncated. It then becomes the last. */
   #claimTruncatedRow(): boolean {
     this.#firstRow ??=
       this.#sql.exec<{ op: number | null }>('SELECT min(op) AS op FROM log').one().op ?? Infinity;

@@ -15,8 +15,8 @@ export class MissedKeys {
   readonly #requesters = new LruMap<number, string>(KEYS_MAX);
 
   /**
-   * Whether no other request has missed this key, as far as remembered. A requester whose reply was lost retries, and
-   * is still the first. O(key).
+   * Records the miss, and returns true if no other request is known to have missed this key. A requester whose reply
+   * was lost retries, and is still the first. O(key).
    */
   isFirst(key: string, requester: string): boolean {
     const hash = mixHash(0, key);

@@ -1,5 +1,5 @@
-// The windows of global rate limits. The table belongs to one object and is in no snapshot. It has no index on the
-// expiry, which would double the rows written.
+// The SQL table of global rate limits: for each key, its current time window and how much of it is used. The table
+// belongs to one object and is not replicated. It has no index on the expiry, which would double the rows written.
 import type { RateWindow, WindowStore } from '../../core/site-rules/rate-window-store.ts';
 import { hasTable } from './has-column.ts';
 

@@ -1,4 +1,5 @@
-// A group's records in SQL (core/replication/state/records). They are read once, and then kept in memory.
+// A replica's SQL table of records: replicated state other than user data, such as the intents of open transactions, by
+// kind and id (core/replication/state/records). They are read once, and then kept in memory.
 import type { GroupRecord } from '../../core/replication/state/store.ts';
 
 export type RecordColumns = { name: string; content: string };

@@ -1,5 +1,5 @@
-// Converts rows of the view `rows` to those of the core, and back. Larger bodies are read only on request: a URL may
-// have many variants, and only one of them is served.
+// Converts between the SQL columns of a stored response or key-value entry (the view `rows`) and the replication core's
+// `Row`. Larger bodies are read lazily: a URL may have many variants, and only one of them is served.
 import type { Body, RowAddress } from '../../core/replication/state/commands.ts';
 import type { Row, RowHead } from '../../core/replication/state/store.ts';
 
@@ -92,8 +92,8 @@ export function headOf(columns: HeadColumns): RowHead {
 }
 
 /**
- * `readBody` is called at most once, and only for a body that was not read with its row. Code that uses `bytes` must
- * do so in the turn in which it got the row, before anything can be written.
+ * `readBody` is called at most once, and only for a body that was not read with its row. Code that uses `bytes` must do
+ * so synchronously after it got the row, before anything can be written.
  */
 export function rowOf(columns: RowColumns, readBody: (address: RowAddress) => ArrayBuffer): Row {
   return { ...headOf(columns), value: { meta: columns.meta, body: bodyOf(columns, readBody) } };
@@ -138,7 +138,7 @@ export class DeferredBody {
     Object.defineProperty(this, 'bytes', DeferredBody.#BYTES);
   }
 
-  /** Reads nothing. */
+  /** The body's length, without reading it. */
   get length(): number {
     return this.#length;
   }

@@ -12,7 +12,10 @@ import { hasTable } from './has-column.ts';
 
 export type RowTableName = 'smallRows' | 'largeRows' | 'oldRows';
 
-/** Of a row's texts and inline body. A page of `smallRows` then holds at least seven, which keeps the tree shallow. */
+/**
+ * The limit for a row's texts and inline body together. A page of `smallRows` then holds at least seven, which keeps
+ * the tree shallow.
+ */
 export const SMALL_ROW_BYTES_MAX = 512;
 
 /** All columns but `id`, which encodes the kind: positive for HTTP rows, negative for key-value rows. */
@@ -40,7 +43,8 @@ export function createRowTables(sql: SqlStorage): void {
   const isOld =
     sql.exec("SELECT 1 FROM sqlite_master WHERE name = 'rows' AND type = 'table'").toArray().length > 0;
   if (isOld) sql.exec('ALTER TABLE rows RENAME TO oldRows');
-  // Not with the migration's last step: SQLite drops no table while any cursor is open, and listings leave some open.
+  // The old table is dropped here and not in the migration's last step: SQLite drops no table while any cursor is open,
+  // and listings leave some open.
   if (hasTable(sql, 'oldRows') && !hasOldRows(sql)) sql.exec('DROP VIEW IF EXISTS rows; DROP TABLE oldRows');
   const selects = rowTablesOf(sql).map((table) => `SELECT id, ${CONTENT} FROM ${table}`);
   sql.exec(`${TABLES} CREATE VIEW IF NOT EXISTS rows AS ${selects.join(' UNION ALL ')}`);

@@ -54,7 +54,7 @@ export class MigratingStorage implements Storage {
     this.#isMigrating = hasOldRows(sql);
   }
 
-  /** At a boot and at each alarm, before the replica sets its own alarm. */
+  /** Call at boot and at each alarm, before the replica sets its own alarm. */
   resume(): void {
     if (!this.#isMigrating) return;
     this.setAlarm(Infinity).catch(report);

@@ -1,4 +1,5 @@
-// The applied rows in SQL: what a key holds, what has expired, and what to evict when space runs out.
+// A replica's stored HTTP responses and key-value entries in SQL, with in-memory caches in front: the rows of a key,
+// what has expired, and what to evict when space runs out. A row's "head" is its metadata without the value.
 
 import { LruMap } from '../../core/lru-map.ts';
 import type { RowAddress } from '../../core/replication/state/commands.ts';
@@ -61,7 +62,7 @@ export class RowTable {
     if (known !== undefined) return known;
     const found = this.#sql.exec<RowColumns>(`SELECT ${ROW_COLUMNS} FROM rows WHERE key = ?`, key).toArray();
     const rows = byVariant(found.map((columns) => rowOf(columns, (address) => this.#body(address))));
-    // A large body is read on request, which must happen in this very turn.
+    // A large body is read lazily, before the next write, so its row cannot be cached.
     const hasAllBodies = found.every(
       ({ hashes, bodyBytes }) => hashes !== null || bodyBytes <= EAGER_BODY_BYTES,
     );

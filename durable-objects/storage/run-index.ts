@@ -1,6 +1,8 @@
-// An in-memory index of which runs of request ids may hold an id, with six bytes for each: the run's number and 16 bits
-// of the id's hash. The tables use open addressing (linear probing) and fill one after the other, so the oldest is
-// dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a false positive.
+// The in-memory index of dedupe-table.ts, which stores the results of many request ids in each numbered SQL row (a
+// "run"). It tells which runs may hold an id, so that a new id usually needs no SQL. An id takes six bytes: the run's
+// number and 16 bits of the id's hash. The tables use open addressing (linear probing) and fill one after the other, so
+// the oldest is dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a false
+// positive.
 
 const SLOTS = 2 ** 15;
 /** Five eighths full. Beyond that, more and more slots must be probed. */
@@ -65,7 +67,7 @@ export class RunIndex {
     return found === null ? NONE : [...new Set(found)].sort((a, b) => b - a);
   }
 
-  /** Runs before this one are gone. O(tables). */
+  /** Drops the tables that index only runs before this one, which have been deleted. O(tables). */
   dropBefore(run: number): void {
     if (this.#evictedUpTo < run) this.#evictedUpTo = 0;
     if ((this.#tables[0]?.lastRun ?? run) >= run) return;

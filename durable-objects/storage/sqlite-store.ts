@@ -1,6 +1,6 @@
-// The durable state of one replica in SQLite: what the core reads in a step, and the one place where its writes are
-// executed. The caller puts all writes of a step into one transaction. If that fails, this store must not be used any
-// more, since it remembers what it wrote; the Durable Object then starts again.
+// The durable state of one shard replica in SQLite: what the replication core reads in a step, and the one place where
+// its writes are executed. The caller puts all writes of a step into one transaction. If that fails, this store must
+// not be used any more, since it caches what it wrote; the Durable Object then restarts.
 import type { RowAddress, ScopeKind } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { MaintenanceRecord } from '../../core/replication/state/maintenance-record.ts';
@@ -45,7 +45,7 @@ export class SqliteStore implements ReplicaStore {
   #records: RecordTable;
   #ranks: EvictionRanks;
   readonly #missed = new MissedKeys();
-  /** Of all HTTP rows, as in the head; null = not looked up yet. */
+  /** The total size of all HTTP rows, cached from the `head` table; null until it is read. */
   #httpBytes: number | null = null;
   /** null = not looked up since the last write. */
   #usedBytes: number | null = null;

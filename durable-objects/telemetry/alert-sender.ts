@@ -1,5 +1,6 @@
-// Sends alerts from the object that stores all events, so that each is sent once for all edges. It wakes by an alarm only while
-// something is open, and a deployment without receivers costs nothing.
+// Turns events into alerts and posts them to the configured webhooks (receivers), with retries. It runs in the
+// Telemetry object, which stores all events, so that each alert is sent once for all edges. It wakes by an alarm only
+// while something is open, and a deployment without receivers costs nothing.
 
 import {
   type Alert,
@@ -20,7 +21,7 @@ import { postAlert } from './post-alert.ts';
 
 export interface AlertSenderParts {
   readonly storage: DurableObjectStorage;
-  /** With the current configuration. */
+  /** Fetches the current configuration from the Directory. */
   readonly snapshot: () => Promise<SnapshotReply>;
   /** The Worker's bindings. Without this secret nothing is signed. */
   readonly env: { readonly ROUNDEL_ALERT_SECRET?: string };

@@ -1,10 +1,11 @@
-// The backends' figures for each ten seconds of the last five minutes.
+// Each backend's attempts, failures and durations within one ten-second interval (a "ten"), and their stored form.
+// second-ring.ts keeps five minutes of them for the statistics.
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import type { AttemptCount } from '../interfaces/telemetry.ts';
 import { addDuration, type DurationHistogram } from './duration-histogram.ts';
 import type { SecondCounters } from './second-counters.ts';
 
-/** Backends in each ten seconds. Further ones are counted under OTHER. */
+/** The most backends in one interval. Further ones are counted under OTHER. */
 const BACKENDS_MAX = 300;
 
 export interface BackendTen {

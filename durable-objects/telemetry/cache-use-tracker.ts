@@ -5,7 +5,7 @@ import { type FrequentName, type FrequentNames, HeavyHitters } from '../../core/
 import type { CacheUseCount, RecentCacheUse } from '../interfaces/telemetry.ts';
 
 const PERIOD_MS = 30 * 60_000;
-/** URLs, and tags, in each period. */
+/** The most URLs, and the most tags, that each period tracks. */
 const NAMES_MAX = 1_000;
 /** The most requested of these are stored. */
 const NAMES_STORED_MAX = 100;
@@ -18,7 +18,7 @@ class Period {
   readonly since: number;
   readonly urls = new HeavyHitters(NAMES_MAX);
   readonly tags = new HeavyHitters(NAMES_MAX);
-  /** Null if something was counted since it was made. */
+  /** The cached JSON; null if something was counted since it was made. */
   #text: string | null = null;
 
   constructor(number: number, since: number) {

@@ -1,5 +1,6 @@
-// The totals since counting began. Each isolate has one row with the number of its last batch and its sums, so that a
-// batch writes only one row. The sums of isolates that have been silent for longest are moved to tables for all.
+// Telemetry's cumulative counters, from which metrics and statistics are served. Each isolate has one row with the
+// number of its last batch and its sums, so that a batch writes only one row. The sums of the isolates that have been
+// silent for longest are merged into shared tables.
 import type { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn } from '../storage/has-column.ts';
@@ -8,7 +9,7 @@ import { addNumbers, MeasureRegistry, type Measures, measuresOf, readMeasureKey 
 import { fitsRow } from './row-size.ts';
 import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 
-/** Different series in all. Further ones are counted under OTHER. */
+/** The most series (distinct sets of labels) in all. Further ones are counted under OTHER. */
 const TOTALS_MAX = 5_000;
 /** From this share of a limit on, the series of removed routes and backends give up their slots. */
 const NEARLY_FULL = 0.8;
@@ -62,8 +63,8 @@ export class CounterStore {
   }
 
   /**
-   * False if this batch was counted before. An isolate sends its batches one after the other, so only the highest
-   * number is stored. Call it within a transaction, and `onRollback` if that fails.
+   * Adds the batch to the totals, or returns false if it was counted before. An isolate sends its batches one after the
+   * other, so only the highest number is stored. Call it within a transaction, and `onRollback` if that fails.
    */
   applyBatch(batch: TelemetryBatch, nowMs: number): boolean {
     const [known] = this.#sql

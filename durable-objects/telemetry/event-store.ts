@@ -1,4 +1,5 @@
-// Stores the latest events and returns them in pages, newest first.
+// Telemetry's event log for operators (backend down, configuration changed and so on). It keeps the latest events and
+// returns them in pages, newest first.
 import type { EventRecord, StoredEvent } from '../../core/events/event.ts';
 
 /** Number of events kept. They are deleted in steps, so that a full store does not delete with every insert. */

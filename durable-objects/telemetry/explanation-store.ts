@@ -1,9 +1,10 @@
-// Stores the latest explanations of requests by id. Those that a user requested and those from samples are kept
-// separately, so that samples never displace one that a user is about to read.
+// Stores the latest explanations (traces of how a request was routed and cached) by id, for the admin API, and the key
+// that signs explain tokens. Those that a user requested and those from samples are kept separately, so that samples
+// never displace one that a user is about to read.
 import { hexOf } from '../../core/hex.ts';
 import type { KeptExplanation } from '../interfaces/telemetry.ts';
 
-/** For each source. They are deleted in steps. */
+/** The number kept for each source (token or sample). They are deleted in steps. */
 export const EXPLANATIONS_MAX = 500;
 const TRIM_STEP = 50;
 /** A row may have 2 MB. Explanations are normally far shorter. */
@@ -32,7 +33,7 @@ export class ExplanationStore {
     for (const source of new Set(explanations.map((explanation) => explanation.source))) this.trim(source);
   }
 
-  /** As the edge wrote it. Null if there is none with this id, or no longer. */
+  /** Returns the JSON as the edge wrote it, or null if the id is unknown or has been dropped. */
   find(id: string): string | null {
     const [row] = this.sql.exec('SELECT text FROM explanations WHERE id = ?', id).toArray();
     return row === undefined ? null : String(row.text);
@@ -50,7 +51,7 @@ export class ExplanationStore {
     return rows.toArray().map(({ text }) => String(text));
   }
 
-  /** Created at the first call; never changes. */
+  /** Returns the key that signs explain tokens. It is created at the first call and never changes. */
   key(): string {
     const key = hexOf(crypto.getRandomValues(new Uint8Array(32)));
     this.sql.exec('INSERT OR IGNORE INTO explain_key (only_row, key) VALUES (1, ?)', key);

@@ -1,5 +1,5 @@
-// Requests in flight at each backend, from the latest reports of the isolates. Kept in memory only, since they are
-// outdated within seconds.
+// Sums the requests in flight at each backend from the latest reports of the isolates, for statistics and metrics; load
+// balancing does not use it. Kept in memory only, since they are outdated within seconds.
 import type { InFlight } from '../interfaces/telemetry.ts';
 
 /** An isolate with requests reports at least this often, unless it was given a longer interval. */

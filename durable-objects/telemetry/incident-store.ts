@@ -1,4 +1,5 @@
-// Stores the summary of incidents as one row. Nothing is cached, so a failed transaction leaves nothing to undo.
+// Stores the summary of incidents, which is derived from the events that report or resolve a problem, as one JSON row
+// for the status and metrics. Nothing is cached, so a failed transaction leaves nothing to undo.
 
 import type { StoredEvent } from '../../core/events/event.ts';
 import { isIncidentEvent, NO_INCIDENTS, withEvent } from '../../core/status/incidents.ts';

@@ -1,4 +1,5 @@
-// Everything that one isolate has reported, as stored in its row.
+// The cumulative counts that one isolate has reported (requests, calls to shards, other metrics), and their JSON form
+// in its row of counter-store.ts.
 import type { ShardWork } from '../interfaces/telemetry.ts';
 import type { Measures } from './measures.ts';
 import { addToSeries, type Series } from './second-counters.ts';

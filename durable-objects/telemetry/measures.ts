@@ -1,5 +1,6 @@
-// Counts other than requests: numbers that can be added, by the name of what they measure and its labels. A count is
-// one number, a histogram a list of them (core/metrics/duration-buckets.ts).
+// The metrics other than request counts, such as backend attempts, purges and duration histograms, keyed by name and
+// labels, with a cap on the label sets of each name. Each is a list of numbers that can be added: one for a counter,
+// the buckets for a histogram (core/metrics/duration-buckets.ts).
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import { addSample, emptyBuckets } from '../../core/metrics/duration-buckets.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';

@@ -1,4 +1,5 @@
-// Stores one row for each backend that is failing. Healthy backends cost no row and no write.
+// Records which backends are failing client requests, as the isolates report it, for metrics, alerts and the health
+// API. It is not used for routing: each isolate ejects backends by itself. Healthy backends cost no row and no write.
 import { isExpired, type PassiveHealth, passiveHealthChanges } from '../../core/metrics/passive-health.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 

@@ -1,4 +1,5 @@
-// Sends one alert to one receiver.
+// Posts one alert to one receiver's webhook, signed if ROUNDEL_ALERT_SECRET is set, and masks secrets in the response.
+// alert-sender.ts does the retries.
 
 import { type AlertFormat, formatOf } from '../../core/alert-formats.ts';
 import type { Alert } from '../../core/alerts/alert-tracker.ts';

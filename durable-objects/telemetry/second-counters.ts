@@ -1,4 +1,5 @@
-// The counts for one second of the last five minutes, from all isolates together.
+// One second's request counts by series (route, pool, backend, status and cache result) and durations by pool, from all
+// isolates together, and their stored form. second-ring.ts keeps five minutes of them for the statistics.
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import type { CounterKey } from '../interfaces/telemetry.ts';
 import { addDuration, type DurationHistogram } from './duration-histogram.ts';

@@ -1,5 +1,5 @@
-// A ring buffer of the last five minutes' counts by second, in rows of ten seconds each. Isolates report about every
-// ten seconds, so a batch writes one or two rows.
+// A ring buffer in SQLite of the last five minutes' request counts by second, for the live statistics. A row holds ten
+// seconds (a "ten"). Isolates report about every ten seconds, so a batch writes one or two rows.
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn, hasTable } from '../storage/has-column.ts';
 import { type BackendTens, countAttempts, decodeTens, encodeTens, type RingSeen } from './backend-tens.ts';

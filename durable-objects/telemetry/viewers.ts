@@ -1,11 +1,12 @@
-// Decides how often isolates report: every second while a user watches the figures, otherwise every ten seconds,
-// which costs less. A program that collects them from time to time, such as Prometheus, does not count as watching.
+// Decides how often isolates send their telemetry: every second while a user watches the live statistics, otherwise
+// every ten seconds, which costs less. A program that collects them from time to time, such as Prometheus, does not
+// count as watching.
 import { REPORT_DELAY_MS_MAX } from '../../core/metrics/report-throttle.ts';
 import type { AppendReply } from '../interfaces/telemetry.ts';
 
 const LIVE_MS = 1_000;
 const IDLE_MS = 10_000;
-/** A user who polls again within this time counts as watching, until this long after the last poll. */
+/** Two polls at most this far apart start live mode, which lasts this long after the last poll. */
 const POLL_GAP_MS_MAX = 10_000;
 
 export class Viewers {
@@ -22,7 +23,10 @@ export class Viewers {
     return nowMs <= this.#watchedUntil ? LIVE_MS : IDLE_MS;
   }
 
-  /** `gapMs` is the minimum time between reports while many isolates are reporting, otherwise null. */
+  /**
+   * `gapMs` is the minimum time between reports while many isolates are reporting, otherwise null. In the result,
+   * `quietMs` is the longer interval for isolates with little traffic.
+   */
   reportSchedule(nowMs: number, gapMs: number | null): AppendReply {
     const everyMs = this.everyMs(nowMs);
     if (gapMs === null) return { everyMs };

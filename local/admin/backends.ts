@@ -1,4 +1,5 @@
-// Commands for one backend. The edge applies each to the current configuration, so none undoes another change.
+// The CLI commands that add, remove, drain, disable or enable one backend. The edge applies each to the current
+// configuration, so none undoes another change.
 import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
 import { jsonEquals } from '../../core/config/schema/json.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';

@@ -1,4 +1,5 @@
-// `roundel config check` without an edge: the edge's own rules, and a list of those that need the deployment.
+// `roundel config check` without a running Roundel: validates a configuration file by the same rules as the server, and
+// lists the checks that need a deployment.
 
 import { secretNamesOf } from '../../core/config/credential-fields.ts';
 import { asSavedVersion } from '../../core/config/read-document.ts';

@@ -1,4 +1,5 @@
-// The admin commands with their flags and help. Each loads its action when it is called.
+// Declares the admin commands of the `roundel` CLI with their flags and help texts. Each command imports its
+// implementation only when it runs, so that the CLI starts quickly.
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { sleep } from '../../runtime/waiting.ts';
 import { ROUNDEL } from '../support/repository.ts';

@@ -17,7 +17,9 @@ import { Failure, type FieldErrors } from './failure.ts';
 import { type Output, show } from './inspect.ts';
 import { clockTime, percent, table } from './tables.ts';
 
-/** Whether the edge would accept the file. Changes nothing. */
+/**
+ * Validates the file by a dry run on the server, prints the result, and returns whether it is valid. Changes nothing.
+ */
 export async function tryConfig(
   api: ApiClient,
   output: Output,

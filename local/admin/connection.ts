@@ -1,4 +1,6 @@
-// Which edge the command line talks to, and with which token: from flags, the environment, or a local state directory.
+// Connects the CLI to the admin API of a running Roundel (an "edge"). It takes the URL and the token from flags, the
+// environment or a local state directory, checks the URL before it sends the token, and turns failed calls into
+// messages for the user.
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { plain } from '../../core/text/plain-text.ts';
@@ -14,7 +16,7 @@ export interface ConnectionFlags {
 }
 
 export interface Connection {
-  /** Of the control plane, without a slash at the end. */
+  /** The base URL of the admin API, without a slash at the end. */
   readonly control: string;
   readonly token: string;
 }

@@ -1,8 +1,8 @@
-// Reads the event stream of a key-value watch.
+// Parses the server-sent events (SSE) of a key-value watch, for `roundel kv watch`.
 import { createParser } from 'eventsource-parser';
 
 export interface StreamEvent {
-  /** null: only the id is new. */
+  /** Null for a block that has only an id, which advances the position from which a reconnect resumes. */
   readonly type: string | null;
   readonly data: Readonly<Record<string, string>>;
   readonly id: string | null;

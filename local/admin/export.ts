@@ -1,4 +1,5 @@
-// `roundel export`: fetches the parts one after the other, and checks each on its way into the file.
+// `roundel export`: saves all key-value data and the configuration to a file. It fetches the export from the admin API
+// part by part, and verifies each part's checksum on its way into the file.
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';

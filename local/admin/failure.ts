@@ -1,4 +1,5 @@
-// A failure of an admin command that has a code for `--json`.
+// The error that ends an admin command of the CLI, with a machine-readable code for `--json`, and a check that refuses
+// names which cannot be part of a URL path.
 import { StartError } from '../support/start-error.ts';
 
 export type FieldErrors = readonly { readonly path: string; readonly message: string }[];

@@ -1,4 +1,5 @@
-// `roundel backups`: lists and releases the backups that are held after a shard reset. A restore ends their holds too.
+// `roundel backups`: lists and releases held backups. When a shard is reset, the last backup may be the only copy of
+// its data, so it is held (exempt from pruning) until it is restored or released.
 import { basename } from 'node:path';
 import type { HeldBackup } from '../../core/api/backup.ts';
 import { plain } from '../../core/text/plain-text.ts';

@@ -1,4 +1,5 @@
-// Read-only commands: status, health, shards, events, statistics and explain.
+// The CLI's read-only commands: status, health, shards, events, stats, cache and explain. It also defines `Output` and
+// `show`, by which all admin commands print either text or JSON.
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';

@@ -1,4 +1,5 @@
-// `roundel shards rebirth`: resets a shard that has lost a majority.
+// `roundel shards rebirth`: disaster recovery for a shard that has lost a majority of its replicas. It resets the shard
+// to new replicas, either empty or with the data of a surviving one.
 import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
 import { type Output, show } from './inspect.ts';

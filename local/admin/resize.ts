@@ -1,4 +1,5 @@
-// `roundel shards resize`, `wait` and `cancel`: commands for the job that changes the shards.
+// `roundel shards resize`, `wait` and `cancel`. A resize only patches `shards` in the configuration; the server then
+// moves the data in a background job, which `wait` follows and `cancel` aborts.
 import { setTimeout as pause } from 'node:timers/promises';
 import { JOB_TITLES, jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';

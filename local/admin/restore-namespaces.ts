@@ -1,4 +1,5 @@
-// Restores some namespaces of an export into a deployment that keeps serving the others.
+// `roundel restore --namespace`: restores some key-value namespaces of an export file into a deployment that keeps
+// serving the others. Existing keys stay, unless `--replace` purges the namespace first.
 import { databasesOf } from '../../core/redis/databases.ts';
 import { fenceCeiling } from '../../core/replication/state/fence.ts';
 import { plain } from '../../core/text/plain-text.ts';

@@ -1,4 +1,5 @@
-// What the steps of a restore share: the checked file, and the ways to refuse or to explain a failure.
+// What the steps of `roundel restore` share: the `Plan` (the verified export file and what is known about the target
+// deployment), the check that the data fits into the shards, and the error messages.
 import type { RestoreTarget } from '../../core/api/backup.ts';
 import { overflowOf } from '../../core/backup/restore-capacity.ts';
 import { plain } from '../../core/text/plain-text.ts';
@@ -49,7 +50,10 @@ export function checkCapacity(
   );
 }
 
-/** `state`: what a failure of this step leaves. */
+/**
+ * Runs `step`. If it fails, the message starts with `state`, which tells the user in what state that leaves the
+ * deployment.
+ */
 export async function withFailureMessage<Result>(
   state: string,
   progress: Progress,

@@ -1,5 +1,6 @@
-// Restores all of an export: the keys, and the configuration last, so that neither its routes nor its scheduled backups meet
-// half of the data.
+// `roundel restore` without `--namespace`: restores all keys of an export file, into an empty deployment or, with
+// `--replace`, into new shards that then replace the old ones. The configuration comes last, so that neither its routes
+// nor its scheduled backups meet half of the data.
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import { diskBytesOf, diskShortage } from '../../core/resharding/job/disk-space.ts';
@@ -13,7 +14,7 @@ import { faultLines, redactedDiff } from './config.ts';
 import { keyCountText, Progress, thousands } from './progress.ts';
 import { checkCapacity, type Plan, refusal, withFailureMessage } from './restore-plan.ts';
 
-/** Throws unless the restore can be whole. Returns how `config` would change the configuration. */
+/** Throws unless all of the file can be restored. Returns how `config` would change the configuration. */
 export async function checkWhole(
   plan: Plan,
   current: ConfigVersion,
@@ -44,7 +45,7 @@ async function checkDisk({ api, file, survey }: Plan): Promise<void> {
   throw refusal(file, `it ${shortage}${earlier}`);
 }
 
-/** False if that is unknown, as while a shard is lost. */
+/** True if the deployment has keys. False also if that is unknown, as while a shard is lost. */
 export async function hasKeys({ api, target }: Plan): Promise<boolean> {
   if (target?.usedBytes.includes(null)) return false;
   try {

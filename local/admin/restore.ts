@@ -1,4 +1,5 @@
-// `roundel restore`: makes every check before the first write, and reports what was restored.
+// `roundel restore`: loads an export or backup file into a deployment. It makes every check before the first write,
+// hands over to restore-whole.ts or restore-namespaces.ts, and reports what was restored.
 
 import { resolve } from 'node:path';
 import { plain } from '../../core/text/plain-text.ts';

@@ -1,4 +1,5 @@
-// `roundel verify`: checks a live deployment, removes the data that the checks made, and prints the results.
+// `roundel verify`: a smoke test of a live deployment. It runs the checks in verify/, removes the test keys and pages
+// that they made, and prints the results.
 import type { VerifyPlan } from '../../core/api/verify.ts';
 import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS, verifyTag } from '../../core/test-page.ts';
 import { plain } from '../../core/text/plain-text.ts';
@@ -80,7 +81,7 @@ function groupsOf(session: RunSession, plan: VerifyPlan): Check[][] {
 }
 
 function cleanupOf(api: ApiClient, { id, keys, hasPages }: RunSession): Check {
-  // It has time of its own, and Ctrl-C does not end it.
+  // The cleanup has its own time limit, and Ctrl-C does not end it.
   const session = new RunSession(api, CLEANUP_MS, id);
   const remove = (key: string) =>
     session.call(kvPath(VERIFY_NAMESPACE, key), { method: 'DELETE' }).catch((error: unknown) => {

@@ -1,5 +1,6 @@
-// `--backups FOLDER`: writes the backup driver's files, which it sends over a private Unix socket
-// (durable-objects/backups/destination.ts). workerd's own disk service cannot append, sync or keep a file private.
+// `--backups FOLDER` when self-hosted: a small HTTP server on a private Unix socket that writes the scheduled backups
+// which the Worker sends to it (durable-objects/backups/destination.ts). workerd's own disk service cannot append, sync
+// or keep a file private.
 import { once } from 'node:events';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';

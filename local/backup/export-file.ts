@@ -1,4 +1,5 @@
-// Reads the parts of an export file, each only after its checksum has been found right. Memory: one part.
+// Splits an export file into its parts (runs of JSON lines that end with a chained SHA-256 checksum line), and yields
+// each part only after verifying it. It holds one part in memory.
 import { createHash } from 'node:crypto';
 import { checksumLine } from '../../core/backup/export-lines.ts';
 import { streamNamedFile, UnreadableFile } from '../support/named-file.ts';

@@ -1,5 +1,6 @@
-// Streams the elements of a file's outermost JSON array, or the members of its outermost object. The file may be gzip, and
-// UTF-8 or UTF-16 as editors and shells save it. Memory: one item.
+// Streams the elements of a file's outermost JSON array, or the members of its outermost object, so that `roundel kv
+// import` can read large files with one item in memory. The file may be gzip, and UTF-8 or UTF-16 as editors and shells
+// save it.
 import { getManyValues, isMany, none } from 'stream-chain/defs.js';
 import { Assembler } from 'stream-json/core/assembler.js';
 import { jsonParser } from 'stream-json/core/parser.js';

@@ -1,5 +1,5 @@
-// Writes a file that only its owner may read. It gets its name when it is complete and on disk, so an earlier file of
-// that name outlives any failure.
+// Atomically writes a file that only its owner may read, as an export needs because it contains secrets. The file gets
+// its name when it is complete and on disk, so an earlier file of that name outlives any failure.
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { open, realpath, rename, stat } from 'node:fs/promises';

@@ -1,5 +1,6 @@
-// Reads an export: first to verify all of it, then as the writes that restore it. It holds one part, one value, and the
-// positions of the purges and key changes that happened during the export.
+// Reads an export file for `roundel restore` in two passes: the first verifies all of it, the second yields the writes
+// that restore it. An export is taken while writes go on, so later lines may replace or purge earlier ones, which are
+// then skipped. It holds one part, one value, and the positions of those purges and changes in memory.
 import {
   type DeletedEntry,
   type EntryAddress,
@@ -79,7 +80,7 @@ export async function* exportedWrites(
     [WHOLE_SHARD, `namespace:${namespace}`, ...tags.map((tag) => `tag:${tag}`)].some(
       (scope) => (voidedAt.get(`${reader.shard} ${scope}`) ?? 0) > reader.number,
     );
-  /** By shard. */
+  /** The large value whose chunks are being collected, by shard. */
   const chunkedValues = new Map<
     number,
     { readonly write: EntryFields & { readonly value: Buffer }; filled: number }

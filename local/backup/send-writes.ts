@@ -1,4 +1,5 @@
-// Sends writes in batches of bounded size, a few at a time. Those of one key keep their order.
+// Uploads the key-value writes of a restore or import in batches of bounded size, a few at a time. Writes of the same
+// key keep their order.
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { packWrites } from '../../core/backup/write-batch.ts';
 
@@ -27,7 +28,7 @@ export async function sendWrites(
       sent.some((other) => isLarge || other.isLarge || [...keys].some((key) => other.keys.has(key)));
     while (mustWait()) await sent.shift()?.done;
     const done = send(packWrites(writes), writes.length);
-    // It is awaited in its turn.
+    // Avoids an unhandled rejection until the batch is awaited.
     done.catch(() => {});
     sent.push({ keys, isLarge, done });
   };

@@ -1,4 +1,5 @@
-// A pass over a verified export that finds out what a restore would write.
+// A pass over a verified export file that counts the keys and bytes that a restore would write, for `--dry-run`, the
+// capacity check and the progress display.
 import { SlotBytes } from '../../core/backup/restore-capacity.ts';
 import { exportedWrites, type VerifiedExport } from './read-export.ts';
 

@@ -1,4 +1,5 @@
-// Retries a call of an export or restore while the edge or a shard is briefly unavailable.
+// Retries the CLI's admin API calls in long commands, such as export, import and restore, with backoff while the server
+// or a shard is briefly unavailable.
 import { sleep } from '../../runtime/waiting.ts';
 import { ApiError } from '../../worker/api/client.ts';
 

@@ -1,4 +1,5 @@
-// Makes the scripts that a process of plain workerd needs beside the Worker, each in one piece.
+// Bundles with esbuild the three helper scripts that self-hosted workerd runs beside the main Worker, each into one
+// string for workerd's configuration.
 import { buildSync, stop } from 'esbuild';
 import { repository } from '../support/repository.ts';
 

@@ -1,5 +1,6 @@
-// The tables of docs/configuration.md, made from the JSON Schema of the configuration document. An object with several
-// fields has a section of its own, down to the second level; deeper fields are rows of that section, named by path.
+// Generates the field tables of docs/configuration.md from the configuration's JSON Schema, for `npm run docs`. An
+// object with several fields has a section of its own, down to the second level; deeper fields are rows of that
+// section, named by path.
 
 export interface SchemaNode {
   readonly type?: string;

@@ -1,4 +1,4 @@
-// The table of events in docs/api.md, made from the catalogue.
+// Generates the table of event types in docs/api.md from core/events/catalogue.ts, for `npm run docs`.
 import { definitionOf, EVENT_TYPES, resolvingTypesOf } from '../../core/events/event.ts';
 
 const MARK = '<!-- From here on `npm run docs` writes this page, from core/events/catalogue.ts. -->';

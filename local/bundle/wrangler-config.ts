@@ -1,4 +1,5 @@
-// The few facts of wrangler.toml that plain workerd needs too, so that they are written once.
+// Reads the entry point, compatibility settings and Durable Object bindings from wrangler.toml, so that self-hosting on
+// plain workerd uses the same values as a Cloudflare deployment.
 import { resolve } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import * as z from 'zod';

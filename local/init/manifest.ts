@@ -1,4 +1,4 @@
-// Reads package.json files.
+// Reads a package.json and looks up its dependencies, for `roundel init`.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isJsonObject } from '../../core/config/schema/json.ts';

@@ -1,5 +1,6 @@
-// How a new project depends on this package: as it was installed. The bare name is never a guess, because a registry
-// may have another package of that name.
+// Decides what `roundel init` writes as the new project's dependency on Roundel: the same source from which this copy
+// was installed, or else a tarball of it. It never guesses the bare name, because a registry may have another package
+// of that name.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';

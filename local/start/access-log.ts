@@ -1,5 +1,6 @@
-// `--access-log -|FILE`. While the file cannot be written, lines wait in a bounded buffer and the write is retried from
-// the byte where it stopped, so no line is torn.
+// Writes the access log of a self-hosted server to stdout or a file (`--access-log -|FILE`), and reopens the file for
+// log rotation. While the file cannot be written, lines wait in a bounded buffer and the write is retried from the byte
+// where it stopped, so no line is torn.
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -33,7 +34,7 @@ export async function openAccessLog(
 
 export interface LogFileListener {
   notify(line: string): void;
-  /** At each change, and after the first write. */
+  /** Called when the disk fills up or recovers, and after the first write. */
   onDisk(type: 'disk-full' | 'disk-recovered', path: string): void;
 }
 

@@ -1,5 +1,6 @@
-// Hands a configuration to the running edge as "the file given at the start": it becomes a new version only if it
-// differs from the file last given so, thus a restart does not undo changes made through the API.
+// Uploads the `--config` file (or the demo configuration) to the running Worker, together with its digest. It becomes a
+// new version only if it differs from the last file that was uploaded this way, so a restart does not undo changes made
+// through the API.
 
 import { createHash } from 'node:crypto';
 import { ApiError } from '../../worker/api/client.ts';

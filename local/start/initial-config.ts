@@ -1,4 +1,5 @@
-// The configuration that a start supplies (a file or the demo), and whether the state already has it.
+// The configuration that a self-hosted start applies: the `--config` file or the demo. A marker file in the state
+// directory holds the digest of the last one applied, so that an unchanged file skips the upload.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

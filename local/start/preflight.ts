@@ -1,4 +1,5 @@
-// What the start checks before workerd runs, to name the cause of a failure: ports and the descriptor limit.
+// Checks before workerd starts that the ports are free and the file descriptor limit is high enough, so that the user
+// gets a clear message instead of a crash.
 
 import { spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';

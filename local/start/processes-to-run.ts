@@ -1,4 +1,5 @@
-// How many workerd processes serve: as many as suit this machine, or as many as the user wants, where it allows several.
+// Chooses the number of workerd processes for a self-hosted server: `--processes`, or what suits the machine's cores
+// and memory. It falls back to one where processes cannot share a port.
 import { availableParallelism, totalmem } from 'node:os';
 import { clientOf } from '../workerd/call-edge.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
@@ -12,8 +13,8 @@ export interface Machine {
 }
 
 /**
- * By then the one process with the objects has long been the bottleneck of all but proxied requests, and each process
- * takes memory, busy or not.
+ * Beyond this number, the one process with the Durable Objects is the bottleneck of all but proxied requests, and each
+ * process takes memory, busy or not.
  */
 const DEFAULT_MAX = 8;
 /** A process levels off below 300 MB. The system and the origins need some, too. */
@@ -49,7 +50,7 @@ function thisMachine(): Machine {
   };
 }
 
-/** True if a backend may have a limited number of requests at once, which only a single process can count exactly. */
+/** True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. */
 export async function hasConcurrencyLimit({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
   const current = await clientOf(control)
     .config()

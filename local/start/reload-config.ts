@@ -1,4 +1,5 @@
-// Reads `--config` again and applies it as a restart would: only if it differs from the file last given.
+// Handles a reload (SIGUSR2) of a self-hosted server: reads `--config` again, applies it only if it differs from the
+// file last given, and records the result as an event.
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { sentenceOf } from '../support/start-error.ts';

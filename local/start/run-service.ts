@@ -1,5 +1,6 @@
-// Starts the edge on plain workerd with durable state, and with the mocks and the demo unless they are disabled;
-// reloads and stops it.
+// The main program of `roundel start` (self-hosting). It runs the Worker on plain workerd over a state directory, with
+// mock origins and a demo configuration unless they are disabled. It then supervises the processes, and reloads or
+// drains and stops on signals.
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -47,7 +48,7 @@ const FLUSH_TIMEOUT_MS = 2_000;
 /** An idle edge has stopped by then, without a message. */
 const QUIET_DRAIN_MS = 500;
 
-/** What was started, in order: undone backwards, once. */
+/** The cleanup steps of what was started. They run once, in reverse order. */
 const undo: (() => Promise<void> | void)[] = [];
 let ending = false;
 const stopAtOnce = new AbortController();
@@ -177,7 +178,7 @@ async function start(options: StartOptions): Promise<void> {
   await supervisor.start();
   void monitorDisk(state.path, events, notify);
   void monitorState(state, events, notify);
-  // These close what an earlier run left open.
+  // These events resolve the incidents that an earlier run may have left open.
   events.post('reload-succeeded', 'config');
   if (options.accessLog === null || options.accessLog === '-')
     events.post('disk-recovered', 'access-log', {});
@@ -201,10 +202,10 @@ async function start(options: StartOptions): Promise<void> {
     );
   }
   const url = publicUrl(edge, options.host);
-  // For the command line.
+  // The CLI finds the local server by this file.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
   const greeting = welcome({ edge, url, adminToken, settings, mocks: options.mocks, file });
-  // Whoever reads the access log there reads nothing else.
+  // If the access log goes to stdout, nothing else may.
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);
   new EventPrinter({

@@ -1,4 +1,4 @@
-// What `npm start` prints once requests can be served.
+// The banner that `roundel start` prints once requests can be served: URLs, the admin token and example commands.
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 
 export interface WelcomeInput {

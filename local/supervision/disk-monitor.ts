@@ -1,5 +1,5 @@
-// Watches the disk of the state directory. It tries a write, since free space says nothing of quotas, inodes and blocks
-// reserved for root.
+// Checks every second whether the disk of the state directory is full, and reports it as an event; it also warns when
+// space is low. It tries a write, since free space says nothing of quotas, inodes and blocks reserved for root.
 import { randomBytes } from 'node:crypto';
 import { open, statfs, unlink } from 'node:fs/promises';
 import { constants } from 'node:os';

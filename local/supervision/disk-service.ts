@@ -1,5 +1,6 @@
-// Reports the space of the state directory's disk to the Directory (durable-objects/directory/host-disk.ts), since
-// workerd cannot measure it. It listens on a loopback port, because a full disk may have no space for a Unix socket.
+// A small HTTP service by which the Worker reads the free disk space of the state directory before it copies shards
+// (durable-objects/directory/host-disk.ts), since workerd cannot measure it. It listens on a loopback port, because a
+// full disk may have no space for a Unix socket.
 import { once } from 'node:events';
 import { statfs } from 'node:fs/promises';
 import { createServer } from 'node:http';

@@ -1,5 +1,6 @@
-// Delivers the supervisor's events to the edge. They happen when the edge is least able to store them, so they are
-// retried until it has.
+// Posts the self-hosted supervisor's events (process crashed, disk full and so on) to the Worker's admin API, so that
+// they show in its status and alerts. They happen when the Worker is least able to store them, so they are retried
+// until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HOST_EVENTS_MAX, type HostEvent, problemResolvedBy } from '../../core/events/event.ts';
 import type { Control } from '../workerd/call-edge.ts';

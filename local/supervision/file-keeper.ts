@@ -1,5 +1,6 @@
-// Acts on damaged database files while the edge serves: has the objects restarted where a check may help, and records
-// what was found.
+// The supervisor's periodic response to damaged SQLite files (workerd/damaged-files.ts). It posts an event for each
+// file that was found damaged or moved aside, and restarts the process with the Durable Objects if a check of a
+// suspected file may help.
 import { VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
 import { REGIONS } from '../../core/config/schema/regions.ts';
 import { clientOf } from '../workerd/call-edge.ts';

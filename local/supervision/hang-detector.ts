@@ -1,5 +1,5 @@
-// Distinguishes a hung process from a busy one. It counts checks, not time, so a suspended machine does not look like a
-// hang.
+// Decides from missed heartbeats and CPU use whether a workerd process is hung or only busy, so that the supervisor can
+// kill it. It counts checks, not time, so a suspended machine does not look like a hang.
 
 import type { Activity } from '../workerd/process-table.ts';
 import type { HeartbeatResult } from './heartbeat.ts';

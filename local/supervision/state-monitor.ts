@@ -1,5 +1,5 @@
-// Notices that the state directory was removed or replaced. workerd goes on writing into its open files then, and the
-// next start finds none of them.
+// Warns the operator, by a log line and an event, if the state directory is removed or replaced while the server runs.
+// workerd goes on writing into its open files then, and the next start finds none of them.
 import { openSync, readdirSync, statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';

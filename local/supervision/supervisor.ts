@@ -1,4 +1,5 @@
-// Keeps the workerd processes of an edge running: replaces those that crash or hang, and drains them at the end.
+// Supervises the workerd processes of a self-hosted server: restarts those that crash or hang, restarts them after the
+// clock was set back or a database file was damaged, and drains them at shutdown.
 import { setTimeout as pause } from 'node:timers/promises';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';

@@ -1,5 +1,6 @@
-// An exclusive flock(2) on a directory. It belongs to the descriptor, so child processes can share it, it holds across
-// PID namespaces, and the kernel drops it when the last holder exits. Node has no call for it.
+// Takes an exclusive flock(2) on a file system directory, so that two servers cannot use the same state directory. The
+// lock belongs to the descriptor, so child processes can share it, it holds across PID namespaces, and the kernel drops
+// it when the last holder exits. Node has no call for it.
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';
 

@@ -1,4 +1,5 @@
-// A file that the user names on the command line: its bytes, unpacked where it is gzip, or one sentence on why not.
+// Reads a file that the user names on the command line, and decompresses it if it is gzip. Failures become an
+// `UnreadableFile` with a short reason for the user.
 import { createReadStream, readFileSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream';
@@ -47,7 +48,7 @@ export function readNamedFile(path: string): Uint8Array {
   }
 }
 
-/** The same piece by piece, for a large file that is checked first and then read again. */
+/** Like `readNamedFile`, but piece by piece, for a large file that is checked first and then read again. */
 export async function* streamNamedFile(path: string): AsyncGenerator<Buffer> {
   try {
     const stats = await stat(path);

@@ -1,4 +1,4 @@
-// A text as one word of a command that people paste into a shell.
+// Quotes a string as one shell argument, for commands that the CLI prints for the user to paste.
 
 export const shellQuoted = (text: string): string =>
   /^[\w./:@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

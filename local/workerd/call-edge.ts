@@ -1,4 +1,5 @@
-// One request to an edge on this machine; unlike fetch it may name another Host than the address.
+// The HTTP client by which the self-hosted supervisor calls the Worker's admin API on this machine. Unlike `fetch`, it
+// can set any Host header and use a Unix socket.
 import { request } from 'node:http';
 import { ApiClient, type Reply } from '../../worker/api/client.ts';
 

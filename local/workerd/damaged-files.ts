@@ -1,5 +1,6 @@
-// Finds damaged database files and moves them aside, so that their objects start empty and are rebuilt. A file that can
-// still be read stays if there is nothing to rebuild it from. Nothing is ever deleted.
+// Finds damaged SQLite files of self-hosted Durable Objects, by their headers and by workerd's error output, and moves
+// them aside, so that their objects start empty and are rebuilt from replicas. A file that can still be read stays if
+// there is nothing to rebuild it from. Nothing is ever deleted.
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Shard } from '../../core/api/status.ts';
@@ -64,7 +65,10 @@ export class DamagedFiles {
     return report !== null;
   }
 
-  /** While the objects run: whether stopping them for `check` may help. */
+  /**
+   * Call while the objects run. Drops the suspected files that could not be rebuilt anyway, and returns true if any
+   * remain, so that stopping for `check` may help.
+   */
   isWorthStopping(shards: readonly Shard[] | null): boolean {
     this.#shards = shards;
     for (const file of this.#suspects) {
@@ -73,7 +77,7 @@ export class DamagedFiles {
     return this.hasSuspects;
   }
 
-  /** Since the last call. */
+  /** Returns the findings since the last call, and clears them. */
   takeFindings(): readonly Finding[] {
     const findings = this.#findings;
     this.#findings = [];

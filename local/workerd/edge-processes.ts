@@ -1,5 +1,5 @@
-// The workerd processes that serve an edge together. The first one has the Durable Objects and their storage, and the
-// others call them there. Each can start again by itself.
+// Starts and stops the workerd processes of a self-hosted server, with their sockets and configuration files. The first
+// one hosts the Durable Objects and their storage, and the others call them there. Each can be restarted by itself.
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -50,7 +50,7 @@ export class EdgeProcesses {
   readonly #folder: string | null;
   readonly #running: (RunningWorkerd | undefined)[] = [];
   readonly #starting = new Set<Promise<RunningWorkerd>>();
-  /** Of the process that was the first to open the shared port. */
+  /** The sockets of the process that was the first to open the shared port. */
   #firstSockets: Promise<readonly SharedSocket[]> | null = null;
   #ports: readonly number[];
   #redisPort: number | undefined;
@@ -77,7 +77,7 @@ export class EdgeProcesses {
     return this.#redisPort ?? null;
   }
 
-  /** Leads to the process alone; null if there is only one. */
+  /** The path of the Unix socket that reaches only this process; null if there is only one process. */
   ownSocket(process: number): string | null {
     return this.#folder === null ? null : join(this.#folder, `${process}`);
   }

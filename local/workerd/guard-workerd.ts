@@ -1,6 +1,7 @@
-// Runs beside each workerd. Arguments: its PID, and the descriptors of its listening sockets. Standard input comes from
-// the starter: the port of workerd's canary socket announces a drain, and its end means that the starter is gone, so
-// nobody else would stop workerd.
+// A watchdog process beside each workerd. It kills workerd if the supervisor dies, and during a drain it refuses new
+// connections, which workerd would leave waiting. Its arguments are workerd's PID and the descriptors of its listening
+// sockets. The supervisor announces a drain by writing the port of workerd's canary socket to standard input, whose end
+// means that the supervisor is gone.
 import { spawnSync } from 'node:child_process';
 import { connect, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';

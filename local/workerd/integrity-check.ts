@@ -1,5 +1,5 @@
-// Has SQLite itself check database files that no process has open. Node 20 has no SQLite, so a workerd of its own opens
-// links to the files as objects that write nothing.
+// Runs SQLite's own integrity check on database files that no process has open, for damaged-files.ts. Node 20 has no
+// SQLite, so a separate workerd opens links to the files as Durable Objects that write nothing.
 import { spawn } from 'node:child_process';
 import { copyFileSync, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

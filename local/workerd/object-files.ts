@@ -1,5 +1,5 @@
-// The database files in a state folder: whose they are, and from which others each can be rebuilt. A file is named
-// relative to the folder of the objects.
+// Maps the SQLite files in the state directory to the Durable Objects that own them, and tells from which other files
+// each can be rebuilt if it is damaged. A file is named relative to the folder of the objects.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Shard } from '../../core/api/status.ts';
@@ -8,7 +8,7 @@ import { quorumOf } from '../../core/replication/state/quorum.ts';
 import { RATE_COUNTER_NAMES } from '../../core/site-rules/rate-counters.ts';
 import { objectId, uniqueKeyOf } from './stored-objects.ts';
 
-/** In which workerd keeps the alarms of all objects of a class. */
+/** The file in which workerd keeps the alarms of all objects of a class. */
 const ALARMS = 'metadata.sqlite';
 const FILE = /^([0-9a-f]{64}\.sqlite|metadata\.sqlite)(-wal)?$/;
 
@@ -24,7 +24,7 @@ const isRateCounter = (file: string): boolean =>
 
 const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(replicaFile)];
 
-/** Those that exist or have left a WAL, and the file of the alarms wherever an object has a file. */
+/** Lists the database files that exist or have left a WAL, and the alarms file of each class that has any. */
 export function objectFiles(objectsFolder: string): string[] {
   const folders = readdirSync(objectsFolder, { withFileTypes: true }).filter(
     (entry) => entry.name.startsWith(uniqueKeyOf('')) && !entry.isFile(),

@@ -1,4 +1,5 @@
-// Inspects other processes on this machine by process id: from /proc where there is one, otherwise from ps.
+// Inspects other processes by PID (command line, parent, CPU activity), to detect hung and orphaned ones. It reads
+// /proc on Linux, and runs ps elsewhere.
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 

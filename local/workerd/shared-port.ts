@@ -1,5 +1,5 @@
-// Lets several processes listen on one port: each has a socket of its own there, and the system gives every new connection
-// to one of them. Only Node can open such sockets; workerd takes them over.
+// Lets several workerd processes listen on one port with SO_REUSEPORT: each has a socket of its own there, and the
+// kernel gives every new connection to one of them. Only Node can open such sockets; workerd inherits them.
 import { lookup } from 'node:dns/promises';
 import { createServer, type Server } from 'node:net';
 
@@ -10,7 +10,7 @@ export interface SharedSocket {
   readonly port: number;
   /** For the process that takes the socket over. */
   readonly fd: number;
-  /** Call it in the turn in which that process was started: this one must not accept connections. */
+  /** Call it synchronously after spawning that process: this one must not accept connections. */
   close(): Promise<void>;
 }
 
@@ -23,7 +23,7 @@ export interface SharedSocket {
 export const openSharedSockets = (host: string, port: number, isFirst: boolean) =>
   openAll(host, port, { reusePort: true, isFirst });
 
-/** The same for a port that only one process listens on. Works on every system. */
+/** Like `openSharedSockets`, for a port that only one process listens on. Works on every system. */
 export const openExclusiveSockets = (host: string, port: number) =>
   openAll(host, port, { reusePort: false, isFirst: false });
 

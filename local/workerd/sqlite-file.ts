@@ -1,5 +1,5 @@
-// Checks an SQLite file that no process has open by its header and length, without reading its pages
-// (https://www.sqlite.org/fileformat2.html).
+// A quick check for damage of an SQLite file that no process has open, run before workerd starts. It looks at the
+// header, the length and the WAL, without reading the pages (https://www.sqlite.org/fileformat2.html).
 import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
 
 export type HeaderCheckResult =

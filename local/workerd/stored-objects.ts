@@ -1,4 +1,5 @@
-// What the state folder shows about its objects without opening their files.
+// Computes the ids and folder names under which workerd stores Durable Objects, so that the supervisor can tell which
+// objects exist without opening their files.
 import { createHash, createHmac } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
-// The Worker's settings and secrets as the environment carries them. Programs that read a secret from a file hand on its
-// line end; a token that HTTP cannot carry would be refused at every call without a word on why.
+// Collects and validates the ROUNDEL_* environment variables that a self-hosted Worker gets. Trailing whitespace is
+// trimmed, except from signing secrets, because values read from files often end with a newline. A token that HTTP
+// cannot carry fails the start, since otherwise every call would be refused without a reason.
 import { StartError } from '../support/start-error.ts';
 
 /** RFC 6750 §2.1 allows less still; the Worker takes any visible ASCII. */
@@ -12,7 +13,7 @@ export function workerSettings(
   const settings: Record<string, string> = {};
   for (const [name, given = ''] of Object.entries(environment)) {
     if (!/^ROUNDEL_[A-Z0-9_]+$/.test(name)) continue;
-    // What a secret signs holds only as long as not one byte of it changes.
+    // A signing secret is not trimmed: a changed byte would invalidate its signatures.
     const value = name.endsWith('_SECRET') ? given : given.trimEnd();
     if (name.endsWith('_TOKEN')) checkToken(value, name);
     if (value !== '') settings[name] = value;

@@ -1,5 +1,6 @@
-// The configuration of plain workerd: one service per edge over the same bundle, all on the first one's objects,
-// whose storage is SQLite on disk. Secrets stay in the environment.
+// Generates workerd's Cap'n Proto configuration for self-hosting: one Worker service for each listening address (an
+// "edge"), all from the same bundle and sharing the first one's Durable Objects, whose storage is SQLite on disk.
+// Secrets stay in the environment.
 import { join, relative } from 'node:path';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';

@@ -1,5 +1,6 @@
-// Authenticates bearer tokens and determines their roles. A token is compared as a SHA-256 digest, in constant time,
-// with the secret of every role. So the time it takes shows neither its length, nor the first difference, nor its role.
+// Authenticates the bearer tokens of the admin API and determines their roles. A token is compared as a SHA-256 digest,
+// in constant time, with the secret of every role, so timing reveals neither its length, nor the first difference, nor
+// its role.
 
 import type { Role } from '../../core/api/common.ts';
 import { sha256 } from '../../runtime/sha256.ts';
@@ -21,7 +22,7 @@ export type Secrets = { readonly [Name in (typeof SECRETS)[Role]]?: string };
 /** A token with several roles acts in the first one that allows the call, so wider roles come first. */
 export const ROLES = Object.keys(SECRETS) as Role[];
 
-/** The roles that have a secret, with it. */
+/** Returns each role that has a secret, with its token. */
 export function tokensOf(secrets: Secrets): [role: Role, token: string][] {
   return ROLES.flatMap((role): [Role, string][] => {
     // A secret set from a file may end with a line break.

@@ -1,6 +1,6 @@
-// Sign-in of a browser: a cookie that stands for the token it was opened with, so that the page need not keep one. It is
-// signed with that token and kept nowhere: a token that is changed ends all its sessions. Only those that were ended before
-// their time are remembered.
+// Cookie sessions for the dashboard, so that the page need not keep an API token. The cookie is signed with the token
+// that opened it and is not stored on the server, so changing a token ends all its sessions. Only the ids of sessions
+// that were signed out are stored.
 import { isSameText } from '../../core/same-text.ts';
 import { createHmac } from '../../runtime/hmac.ts';
 import { splitUrl } from '../isolate/control-prefix.ts';
@@ -12,7 +12,7 @@ import { Problem } from './problem.ts';
 const SESSION_TTL_MS = 24 * 3_600_000;
 const NAME = 'roundel-session';
 
-/** What of an edge is needed here. */
+/** The parts of the edge that sessions need. */
 export interface SigningEdge {
   readonly env: Secrets;
   readonly endedSessions: Pick<EndedSessions, 'has' | 'add'>;
@@ -28,8 +28,8 @@ export interface OpenedSession {
 }
 
 /**
- * `role`: one whose token the caller has shown; whatever else that token may do, the session may too. One that is opened by
- * a session has its id, so that they end together.
+ * Opens or renews a session. `role` is one whose token the caller has shown; the session gets all roles of that token.
+ * A renewed session keeps its id, so that signing out revokes all its cookies.
  */
 export async function openSession(
   request: Request,
@@ -96,7 +96,7 @@ export function sessionCheck(
 
 const SESSION = /^(([0-9a-z]{1,10})\.([0-9a-f-]{36}))\.(.+)$/;
 
-/** The same for all cookies of a sign-in. */
+/** Returns the session id, which is the same for all cookies of a sign-in. */
 const idOf = (session: string): string | null => SESSION.exec(session)?.[3] ?? null;
 
 async function rolesOfSession(session: string, secrets: Secrets, nowMs: number): Promise<Set<Role>> {
@@ -142,7 +142,7 @@ function sessionIn(request: Request): string | null {
   return null;
 }
 
-/** Only below `path`: no origin ever sees it. */
+/** Limits the cookie to `path`, so that it is never sent with requests that are proxied to an origin. */
 function cookieOf(request: Request, path: string, value: string, maxAgeSeconds: number): string {
   // Behind a proxy that terminates TLS, the Origin header shows the scheme.
   const isSecure = [request.url, request.headers.get('origin') ?? ''].some((url) => /^https:/i.test(url));

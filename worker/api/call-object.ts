@@ -1,4 +1,5 @@
-// Calls Durable Objects with a time limit. A failure becomes a 503 that names what could not be reached.
+// Calls Durable Objects for the admin API with a timeout, among them the Directory (which stores the configuration and
+// the shard map) and the telemetry object. A failure becomes a 503 that names what could not be reached.
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import type { Background } from '../../runtime/waiting.ts';
@@ -51,7 +52,7 @@ interface Caller {
   readonly context: Background;
 }
 
-/** The edge's current snapshot. Throws 503 if this isolate has none yet. */
+/** Returns this isolate's snapshot of the configuration and shard map. Throws 503 if it has none yet. */
 export async function snapshotOf(call: Caller): Promise<EdgeSnapshot> {
   const snapshot = await call.edge.snapshots.current(call.context);
   if (snapshot) return snapshot;

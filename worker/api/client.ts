@@ -29,7 +29,7 @@ export interface Reply {
 }
 
 export interface ClientOptions<R extends Reply> {
-  /** Of the control plane, without a trailing slash: "http://127.0.0.1:8787/_roundel". */
+  /** The URL of the admin API, without a trailing slash: "http://127.0.0.1:8787/_roundel". */
   readonly baseUrl: string;
   /** Without one, the session cookie or `fetch` authenticates. */
   readonly token?: string;
@@ -120,7 +120,7 @@ export class ApiClient<R extends Reply = Response> {
     });
   }
 
-  /** A response with a 2xx status or 304. */
+  /** Returns the response if its status is 2xx or 304, and otherwise rejects with an ApiError. */
   async request(path: string, options?: CallOptions): Promise<R> {
     const response = await this.send(path, options).catch(throwNoResponse);
     const { status } = response;

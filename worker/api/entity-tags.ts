@@ -1,4 +1,5 @@
-// Reads If-Match and If-None-Match (RFC 9110 §13.1), and compares them with the current tag.
+// Reads If-Match and If-None-Match (RFC 9110 §13.1) for conditional requests to the admin API, and compares them with
+// the current entity tag.
 import { type EntityTag, parseEntityTagList } from '../../core/http/caching/etag.ts';
 import { Problem } from './problem.ts';
 

@@ -1,5 +1,5 @@
-// One call of the control plane as data: its route, who may call it, its input and responses. The router, the 405s and
-// the OpenAPI document are made from these.
+// The declarative definition of an admin API endpoint (an operation): its route, who may call it, its input, its
+// responses and its handler. The router, the 405 responses and the OpenAPI document are generated from these.
 
 import type { z } from 'zod';
 import type { Edge } from '../isolate/edge.ts';
@@ -56,7 +56,7 @@ export interface OperationDefinition<Query, Body> {
   readonly headers?: z.ZodObject;
   readonly body?: BodyDefinition<Body>;
   readonly responses: Readonly<Record<number, ResponseDefinition>>;
-  /** For clients of other products, which expect errors in their own form. */
+  /** Formats an error response, for clients of other products that expect errors in their own form. */
   refusal?(problem: Problem): Response;
   handle(call: Call<Query, Body>): Promise<Response>;
 }
@@ -70,7 +70,7 @@ export function operation<Query = unknown, Body = unknown>(
   return definition as unknown as Operation;
 }
 
-/** Name the response's type of core/api as `Body`, and the compiler holds the call to it. */
+/** Builds a JSON response. Pass a response type from core/api as `Body`, so that the compiler checks the value. */
 export function json<Body>(
   value: Body,
   headers: Readonly<Record<string, string>> = {},

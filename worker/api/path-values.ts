@@ -1,5 +1,5 @@
-// Decodes the named segments of a raw path. "%2F" stays inside its segment. Text that is not percent-encoded UTF-8 is
-// refused, not taken literally.
+// Extracts and decodes the path parameters of an admin API request. "%2F" stays inside its segment. Text that is not
+// percent-encoded UTF-8 is rejected, not taken literally.
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import { invalid } from './problem.ts';
 
@@ -21,7 +21,7 @@ export function pathValues(template: string, rawPath: string): Record<string, st
 
 const names = new Map<string, readonly [position: number, name: string][]>();
 
-/** Kept, since there are few templates. */
+/** Returns the placeholders of a template. The cache needs no limit, because there are few templates. */
 function namesIn(template: string): readonly [position: number, name: string][] {
   let known = names.get(template);
   if (known === undefined) {

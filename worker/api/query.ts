@@ -1,5 +1,5 @@
-// Reads the query of a call. Unknown parameters are ignored, since clients add cache busters and tracing ids. Near misses
-// of real ones are refused: ignoring `dry_run` would carry out the change.
+// Parses and validates the query string of an admin API request. Unknown parameters are ignored, since clients add
+// cache busters and tracing ids. Near misses of real ones are rejected: ignoring `dry_run` would carry out the change.
 import type { z } from 'zod';
 import { formatPath } from '../../core/config/schema/field-error.ts';
 import { fieldErrorsOf, PLAIN_MESSAGES } from '../../core/config/validate/schema-errors.ts';

@@ -1,4 +1,4 @@
-// Reads request bodies up to a size limit, with an idle timeout.
+// Reads the body of an API request as bytes or JSON, with a size limit and an idle timeout.
 import { readDocument } from '../../core/config/read-document.ts';
 import {
   API_IDLE_MS,

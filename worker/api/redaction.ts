@@ -1,5 +1,5 @@
-// Keeps the secrets of the configuration from callers other than the admin. Redaction happens on the way out, so it
-// also covers old versions, and the events and health statuses that earlier releases stored.
+// Redacts the configuration's secrets from admin API responses for callers without the admin role. Redaction happens on
+// the way out, so it also covers old versions, and the events and health statuses that earlier releases stored.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import { isJsonObject } from '../../core/config/schema/json.ts';

@@ -1,5 +1,6 @@
-// Session consistency: reads the bookmark that the client sent, adds the log positions that this request saw, and
-// returns the result in the response, even with an error. The response also shows whether it is an idempotent replay.
+// Session consistency (read-your-writes) for API requests; not sign-in, which is in browser-session.ts. A bookmark
+// holds the log position that a client has seen in each replica group. This reads the client's bookmark, adds the
+// positions that the request saw, and returns it even with an error, along with a header that marks idempotent replays.
 import {
   type Bookmark,
   decodeBookmark,
@@ -21,7 +22,7 @@ export interface Session {
   readonly sent: Bookmark;
   /** Gives the response's bookmark the map's epoch, and drops the groups that are gone. */
   applyShardMap(map: MapOfGroups): void;
-  /** The request was served by the groups of a map with this `ownersSince`. */
+  /** Records `ownersSince` of the shard map that served the request: the epoch of its last change of slot ownership. */
   recordMapEpoch(ownersSince: number | undefined): void;
   /** Records that the request has read the group at this log position. */
   recordPosition(groupId: string, viewstamp: Viewstamp): void;

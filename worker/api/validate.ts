@@ -1,9 +1,10 @@
-// Checks a request's input against schemas. Errors name every bad field, in the words of the configuration's errors.
+// Validates the input of admin API requests against Zod schemas. The 422 error names every bad field, worded like
+// configuration errors.
 import * as z from 'zod';
 import { fieldErrorsOf, PLAIN_MESSAGES } from '../../core/config/validate/schema-errors.ts';
 import { invalid } from './problem.ts';
 
-/** A yes or no in the query. */
+/** A boolean query parameter. */
 export const flag = z.enum(['0', '1', 'false', 'true']).transform((text) => text === '1' || text === 'true');
 
 /** Returns the parsed value, or throws 422 that names every bad field. */

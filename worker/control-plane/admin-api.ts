@@ -1,5 +1,5 @@
-// The control plane's operations as a hono application: routing, authentication, validation, and errors as problem
-// documents. Routes match the raw path below the prefix; hono's own decoding is switched off.
+// Serves the admin API's operations as a Hono application: routing, authentication, validation, and errors as problem
+// documents. Routes match the raw path below the prefix; Hono's own decoding is switched off.
 import { Hono } from 'hono';
 import { type Role, roleFor } from '../api/auth.ts';
 import { rolesOfCaller } from '../api/browser-session.ts';
@@ -22,7 +22,7 @@ export interface AdminApi {
   fetch(request: Request, bindings: ControlBindings, context: ExecutionContext): Response | Promise<Response>;
 }
 
-/** Calls for key-value data are by far the most, so they find their operation without the router. */
+/** Requests for a single key are by far the most frequent, so they bypass the router. */
 export function createAdminApi(operations: readonly Operation[]): AdminApi {
   const api = createRouter(operations);
   const direct = operations.filter(({ path }) => path === KV_PATH);
@@ -40,7 +40,10 @@ export function createAdminApi(operations: readonly Operation[]): AdminApi {
 
 const KV_PATH = '/v1/kv/{namespace}/{key}';
 const KV_PREFIX = '/v1/kv/';
-/** A caller who sends one of these counts on its effect, so a key-value call that lacks it refuses it. */
+/**
+ * A caller who sends one of these parameters relies on its effect, so a key-value endpoint that does not support it
+ * rejects the request.
+ */
 const KV_NEVER_IGNORED = [
   'after',
   'consistency',

@@ -1,4 +1,5 @@
-// The entry point of the control plane: handles all requests below its prefix.
+// The entry point of the control plane. It dispatches each request below the prefix ("/_roundel" by default) to the
+// Redis REST API, the dashboard's files or the admin API.
 import { prefixOf, splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { createAdminApi } from './admin-api.ts';

@@ -1,5 +1,5 @@
-// The OpenAPI document, made from the operations, from the schemas that validate their input, and from the JSON
-// Schema of the configuration.
+// Generates the admin API's OpenAPI document from the endpoint definitions, the schemas that validate their input, and
+// the JSON Schema of the configuration.
 import { OpenAPIRegistry, OpenApiGeneratorV31, type RouteConfig } from '@asteasolutions/zod-to-openapi';
 import * as z from 'zod';
 import { problemSchema } from '../../core/api/common.ts';

@@ -1,4 +1,5 @@
-// All calls of the control plane, in the order of the documentation.
+// The list of all admin API endpoints, in the order of the documentation, from which the router and the OpenAPI
+// document are built. It also defines `/ready` and `/openapi.json`.
 import * as z from 'zod';
 import { snapshotOf } from '../api/call-object.ts';
 import { json, type Operation, operation } from '../api/operation.ts';

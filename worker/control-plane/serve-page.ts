@@ -1,5 +1,5 @@
-// Serves the dashboard: the page to browsers, and the files that it loads. Other clients get the same response at its
-// address as at any unknown path.
+// Serves the dashboard: its HTML page, and the files that the page loads. A client that does not prefer HTML gets the
+// same response at the page's URL as at any unknown path.
 import { prefersHtml } from '../data-plane/request/edge-error.ts';
 import type { PageFile } from './page-files.ts';
 

@@ -1,4 +1,4 @@
-// Signing in and out of a browser.
+// The admin API endpoints by which the dashboard signs in and out: they set and revoke the session cookie.
 
 import { type Session, sessionSchema } from '../../core/api/common.ts';
 import { clearingCookie, endSession, openSession } from '../api/browser-session.ts';

@@ -1,7 +1,7 @@
 // Background fill: a range request that misses causes the full response to be fetched into the cache. It is fetched in
 // parallel with the range, so that a client that seeks to the end of a video does not wait for everything before it,
-// and under a lease, so that only one edge does it. "bytes=0-" requests the full response itself and needs none of
-// this.
+// and under a lease (the shard's exclusive permission to store this key), so that only one edge does it. "bytes=0-"
+// requests the full response itself and needs none of this.
 
 import { decideBackgroundFill } from '../../core/cache/storing/range-fill.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
@@ -84,7 +84,7 @@ async function fetchFullResponse(
   }
 }
 
-/** If there is no lease, returns whether the full response is known to be stored. */
+/** Returns the miss with the lease. Without a lease, returns whether the full response is known to be stored. */
 async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
   const { edge, snapshot, fields } = ctx;
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {

@@ -1,5 +1,6 @@
-// Explains what the edge would do with a request, using the same functions as for real requests, but without acting:
-// nothing is sent to an origin, no lease is taken, and no strategy advances.
+// A dry run for the admin API: explains what the edge would do with a request (route, rules, cache, pool, backend),
+// using the same functions as for real requests. Nothing is sent to an origin, no cache lease is taken, and no load
+// balancing strategy advances.
 
 import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';

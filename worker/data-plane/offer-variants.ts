@@ -1,5 +1,6 @@
-// Sends the origin the entity tags of stored variants, none of which satisfies the request by itself (RFC 9111 §4.3.3).
-// The variant that the origin selects is served, and is stored for similar requests.
+// Handles a Vary miss with a conditional request: sends the origin the entity tags of the stored variants, none of
+// which satisfies the request by itself (RFC 9111 §4.3.3). If a 304 selects one, it is served, and is stored for
+// similar requests.
 import {
   fieldsToOffer,
   freshenOfferedVariant,
@@ -34,7 +35,7 @@ export async function offerVariants(
   return adopted ?? fetchUnderLease(ctx, cached, outcome.pool, ctx.fields);
 }
 
-/** null if the variant is gone, is incomplete or does not match the 304. */
+/** Returns null if the variant is gone, is incomplete or does not match the 304. */
 async function adoptVariant(
   ctx: RequestContext,
   cached: CacheForward,

@@ -1,5 +1,6 @@
-// Ranges on Cloudflare, which accepts compression in every client's name. It decodes full responses for clients that
-// accept none, but never a 206, so a range must be cut from bytes that the client itself accepts.
+// Serves range requests correctly on Cloudflare, which replaces every client's Accept-Encoding with one that accepts
+// compression. It decompresses full responses for clients that accept none, but never a 206, so a range must be taken
+// from bytes in an encoding that the client itself accepts.
 import {
   acceptsPlatformCodings,
   isDecodedByPlatform,

@@ -1,6 +1,7 @@
-// Background fetches for the cache. After a stale response was served (stale-while-revalidate, RFC 5861 §3), one
-// request among all edges fetches a new one from the origin. It carries that client's headers, but not its conditional
-// headers, which refer to the client's own copy.
+// Background fetches for the cache. After a stale response was served (stale-while-revalidate, RFC 5861 §3), the one
+// request among all edges that holds the shard's lease fetches a new one from the origin. It carries that client's
+// headers, but not its conditional headers, which refer to the client's own copy. background-fill.ts uses
+// `fetchForCache` too.
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { hasValidator } from '../../core/cache/validators.ts';
@@ -17,8 +18,8 @@ import { selectPool } from './select-pool.ts';
 import { store, storeRevalidated } from './store.ts';
 
 /**
- * Does nothing unless this request holds the lease, or has yet to request it. Call before the hit's body is sent: the
- * refresh may need it, too.
+ * Does nothing unless this request holds the lease, or got its stale hit from a speculative lookup, which requests
+ * none. Call before the hit's body is sent: the refresh may need it, too.
  */
 export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
   const options = ctx.state.speculativeLookup?.staleOptions;
@@ -90,7 +91,7 @@ export async function fetchForCache(
   cached: Miss,
   reservation?: Reservation,
 ): Promise<boolean> {
-  // A revalidation reserves for itself, before it returns.
+  // A revalidation reserves its own memory before `forward` returns.
   if (cached.type === 'forward' && cached.stale !== null) reservation?.release();
   const origin = await forward(ctx, cached, await selectPool(ctx));
   reservation?.release();

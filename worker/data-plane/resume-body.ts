@@ -1,6 +1,7 @@
-// Resumes a body for a slow client whose buffer blocks other readers: from the shard, or else from the origin. The new
-// copy must begin with the bytes that were sent, so the client gets exactly that copy and never a mix of two versions.
-// Also fetches the copy with which a reader takes over a lost fetch (bodies/take-over.ts).
+// Coalesced requests read one shared body from memory. When a slow client blocks the other readers, this resumes its
+// body from another source: the shard, or else the origin. The new copy must begin with the bytes that were sent, so
+// the client never gets a mix of two versions. Also fetches the copy with which a reader takes over a lost fetch
+// (bodies/take-over.ts).
 
 import { checksumOf, EMPTY_CHECKSUM } from '../../core/cache/coalescing/segments.ts';
 import type { Reader, SharedBody } from '../../core/cache/coalescing/shared-body.ts';
@@ -21,7 +22,10 @@ import { reusePolicyOf } from './cache/reuse-policy.ts';
 import { type RequestContext, withoutConditions } from './request/request-context.ts';
 import { selectPool } from './select-pool.ts';
 
-/** Without Last-Modified: backends with equal files often differ in it, and many applications send the time of day. */
+/**
+ * The headers that identify a version. Last-Modified is left out: backends with equal files often differ in it, and
+ * many applications send the time of day.
+ */
 const IDENTIFYING = ['etag', 'content-type', 'content-encoding'];
 
 /** The response whose body the client gets. */

@@ -28,7 +28,7 @@ type IncomingRequest = Pick<
   'request' | 'edge' | 'executionCtx' | 'startedAt' | 'received' | 'state'
 >;
 
-/** Null if there is nothing to gain. */
+/** Returns null if there is nothing to gain. */
 export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): SpeculativeLookup | null {
   const { request } = incoming;
   // Outside Cloudflare the objects are on the same machine, so there is no round trip to save.

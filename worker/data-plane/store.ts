@@ -1,4 +1,6 @@
-// Stores an origin's response: a body is copied for the cache while it passes to the client.
+// The store step of the request pipeline, for every origin response, cacheable or not: sets up the body that streams to
+// the client and, if the response may be cached, buffers it on the way and writes it to the shard. Also stores a stale
+// response again after a 304.
 
 import { fallbackOf } from '../../core/cache/fallback.ts';
 import { variantOf } from '../../core/cache/storing/storable.ts';

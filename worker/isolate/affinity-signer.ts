@@ -1,5 +1,5 @@
-// Signs affinity cookies, and remembers those that this isolate has signed or verified: crypto.subtle costs more than
-// the whole choice of a backend, and a client sends the same cookie with every request.
+// Signs and verifies the cookies of sticky sessions (affinity) with an HMAC, and caches the results in this isolate:
+// crypto.subtle costs more than the whole choice of a backend, and a client sends the same cookie with every request.
 
 import {
   type AffinityClaim,
@@ -17,19 +17,22 @@ const REMEMBERED_MAX = 1_000;
 
 export class AffinitySigner {
   readonly #mac: (text: string) => Promise<string>;
-  /** By pool and value. Null for a wrong signature: the pools of a split see each other's cookies. */
+  /**
+   * Verified claims by pool and cookie value. Wrong signatures are cached as null, since the pools of a traffic split
+   * see each other's cookies.
+   */
   readonly #known = new TwoGenerationLru<AffinityClaim | null>(REMEMBERED_MAX);
 
   constructor(secret: string) {
     this.#mac = createHmac(secret);
   }
 
-  /** The name of a backend in cookies. */
+  /** Returns the opaque name of a backend in cookies. */
   async alias(pool: string, backend: string): Promise<string> {
     return aliasOf(await this.#mac(aliasText(pool, backend)));
   }
 
-  /** The value of a cookie. */
+  /** Signs a claim, and returns the cookie's value. */
   async seal(pool: string, claim: AffinityClaim): Promise<string> {
     const unsigned = unsignedAffinity(pool, claim);
     const value = sealedAffinity(unsigned, await this.#mac(unsigned.text));
@@ -37,7 +40,7 @@ export class AffinitySigner {
     return value;
   }
 
-  /** null if the signature is wrong. */
+  /** Verifies a cookie's value. Returns null if the signature is wrong. */
   async open(pool: string, value: string): Promise<AffinityClaim | null> {
     const known = this.#known.get(`${pool}\n${value}`);
     if (known !== undefined) return known;
@@ -49,7 +52,7 @@ export class AffinitySigner {
   }
 }
 
-/** null without a secret. */
+/** Returns null if there is no secret. */
 export function affinitySignerWith(secret: string | undefined): AffinitySigner | null {
   return secret ? new AffinitySigner(secret) : null;
 }

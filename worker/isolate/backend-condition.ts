@@ -1,12 +1,15 @@
-// What keeps requests from a backend: its health status, ejections by this isolate, the concurrency limit and the
-// circuit breaker.
+// Tells backend selection what keeps requests from a backend: its status from active health checks, an ejection by this
+// isolate's outlier detection, the concurrency limit and the circuit breaker.
 import type { LimitSkipReason } from '../../core/load-balancing/selection/skip-reasons.ts';
 import type { HealthStatus } from '../../durable-objects/interfaces/directory.ts';
 import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
-/** Epoch ms; null if the backend is not ejected. A newer health status of "healthy" ends an ejection. */
+/**
+ * Returns epoch ms, or null if the backend is not ejected. As a side effect, a newer health status of "healthy" ends
+ * the ejection.
+ */
 export function ejectedUntil(
   snapshot: EdgeSnapshot,
   { name, state: { outliers } }: RuntimePool,

@@ -1,4 +1,5 @@
-// What this isolate knows of one backend. It is kept by id when the configuration changes.
+// This isolate's in-memory state for one backend: requests in flight, latency, circuit breaker and connect probes. It
+// is not shared with other isolates, and survives configuration changes as long as the backend keeps its id.
 
 import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
 import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';

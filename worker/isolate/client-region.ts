@@ -1,5 +1,6 @@
-// Determines a client's region. Cloudflare adds the continent and coordinates to each request. Plain workerd adds
-// nothing, so an edge there may be given its own region (ROUNDEL_REGION).
+// Determines a client's geographic region, so that nearby backends can be preferred. Cloudflare adds the continent and
+// coordinates to each request. Self-hosted workerd adds nothing, so an edge there may be given its own region
+// (ROUNDEL_REGION).
 import { regionAt } from '../../core/load-balancing/selection/region-distance.ts';
 
 export interface ClientLocation {

@@ -1,5 +1,5 @@
-// The composition root of the edge: the only module that creates the clock, the random source, and the components that
-// last as long as the isolate.
+// The composition root: builds the `Edge`, the set of services and state that all requests of an isolate share. It is
+// the only module that creates the clock, the random source, and the components that last as long as the isolate.
 
 import { waitUntil } from 'cloudflare:workers';
 import { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
@@ -61,7 +61,7 @@ const byKey = new TwoGenerationLru<Deployment>(REMEMBERED_MAX);
 
 let replicasOfIsolate: Replicas | null = null;
 
-/** Call before the first request. */
+/** Makes the edge share its memory budget with the shard replicas in this isolate. Call before the first request. */
 export function shareMemoryWith(replicas: Replicas): void {
   replicasOfIsolate = replicas;
 }
@@ -227,7 +227,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   };
 
   const fullLog = createAccessLog({ random, logsAll: true, write: (...line) => lines.add(...line) });
-  // The platform's log keeps them one by one.
+  // Lines are not batched here, because the platform's log keeps each call as one entry.
   const sampledLog = createAccessLog({ random, logsAll: false, write: (line) => console.log(line) });
   const signers = new TwoGenerationLru<AffinitySigner | null>(REMEMBERED_MAX);
   const platformCaches = new TwoGenerationLru<PlatformCache>(REMEMBERED_MAX);

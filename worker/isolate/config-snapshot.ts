@@ -1,8 +1,11 @@
-// The isolate's copy of configuration, health and shard map. It is kept younger than `staleness.configMs` by polling
-// the Directory, by the version numbers in shards' replies, or by the checks of other isolates in the data center. The
-// older the copy is, the longer a request waits for the Directory, which may be on another continent. One request at a
-// time queries it, and leaves the reply in plain variables. Other requests poll these with their own timers: a promise
-// that another request resolves may continue in the wrong context, or hang if that request is cancelled.
+// Keeps the isolate's snapshot (configuration, backend health and shard map) up to date. Its source is the Directory,
+// the singleton Durable Object that stores them. The snapshot is kept younger than `staleness.configMs` by checks:
+// polling the Directory, comparing the version numbers in shards' replies, or adopting the checks of other isolates in
+// the data center. The older it is, the longer a request waits for the Directory, which may be on another continent.
+//
+// One request at a time queries it, and leaves the reply in plain variables. Other requests poll these with their own
+// timers: a promise that another request resolves may continue in the wrong context, or hang if that request is
+// cancelled.
 
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
@@ -58,7 +61,7 @@ export interface SnapshotSourceDependencies {
   directory(): Pick<DirectoryRpc, 'snapshot'>;
   /** Resolves after `ms`, by a timer of the calling request. */
   sleep(ms: number): Promise<void>;
-  /** Sent with the query. If that fails they are lost, which costs a probe. */
+  /** Passive health checks to send with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
   readonly shared?: SharedSnapshots;
 }
@@ -90,7 +93,7 @@ export class SnapshotSource {
   #formerMap: ShardMap | null = null;
   /** The snapshot is from the data center's cache, and the Directory has never replied to this isolate. */
   #isFallback = false;
-  /** For routing. */
+  /** The age limits for requests that are routed. */
   #limits = DEFAULT_AGE_LIMITS;
   /** When the last successful check was sent. */
   #checkedAt = Number.NEGATIVE_INFINITY;
@@ -122,7 +125,7 @@ export class SnapshotSource {
     return this.#snapshot;
   }
 
-  /** The last map that this isolate had before slots changed their groups. */
+  /** The shard map that this isolate had before the last resharding moved keys. */
   formerMap(): ShardMap | null {
     return this.#formerMap;
   }

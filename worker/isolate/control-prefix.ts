@@ -1,6 +1,6 @@
-// Determines the control plane's path prefix, and which requests are for it. Only dot segments are resolved, as for
-// users' routes; otherwise the raw target counts. So no spelling that a parser would decode later ("/%5froundel") can
-// reach the control plane, or hide from the routes.
+// Decides whether a request is for the control plane (Roundel's own API and dashboard, under a path prefix) or for the
+// user's routes. Only dot segments are resolved, as for routes; otherwise the raw target counts. So no spelling that a
+// parser would decode later ("/%5froundel") can reach the control plane, or hide from the routes.
 import { withoutDotSegments } from '../../core/http/url/dot-segments.ts';
 
 const DEFAULT_PREFIX = '/_roundel';

@@ -1,5 +1,6 @@
-// Identifies deployments by their Durable Objects. The identity of `env` or of a binding would not do: a Worker may
-// copy `env` for each request, and tracing libraries wrap a binding anew whenever it is read.
+// Derives a key that identifies a deployment by its Durable Object namespaces, so that compose.ts reuses the isolate's
+// caches and counters for every `env` of that deployment. The identity of `env` or of a binding would not do: a Worker
+// may copy `env` for each request, and tracing libraries wrap a binding anew whenever it is read.
 import type { Env } from '../types/env.ts';
 
 /** The text of a DurableObjectId. */

@@ -1,4 +1,6 @@
-// What an edge knows of configuration, health and shards, and how the Directory's replies change it.
+// The snapshot by which an isolate routes requests (configuration, backend health and shard map), and how partial
+// updates from the Directory, the Durable Object that stores them, are merged into it. config-snapshot.ts does the
+// polling.
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import type { HealthStatuses, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';

@@ -49,7 +49,7 @@ export interface Edge {
   /** A memoized `parseTarget`. */
   readonly targetOf: (url: string) => ParsedTarget;
   readonly pools: PoolSource;
-  /** null without its secret. */
+  /** Null if ROUNDEL_AFFINITY_SECRET is not set. */
   readonly affinitySigner: AffinitySigner | null;
   readonly speculativeLookups: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
@@ -59,7 +59,9 @@ export interface Edge {
   readonly bypassFetches: BypassFetches;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
-  /** Decides how long copies last, in this isolate's memory and in the data center's cache. */
+  /**
+   * Decides how long cached copies of responses stay usable, in this isolate's memory and in the data center's cache.
+   */
   readonly copyFreshness: CopyFreshness;
   readonly refreshAhead: RefreshAheadSchedule;
   readonly budget: MemoryBudget;

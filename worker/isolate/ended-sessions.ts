@@ -1,5 +1,6 @@
-// Session revocation: which browser sessions were signed out. The Directory stores them; an isolate queries it
-// periodically for each session that it sees, and never for other requests.
+// Session revocation for the dashboard: which of its browser sessions were signed out. The Directory, a singleton
+// Durable Object, stores them; an isolate queries it periodically for each session that it sees, and never for other
+// requests.
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import { within } from '../../runtime/waiting.ts';
 

@@ -1,4 +1,5 @@
-// Rate-limits the events about a pool or backend. Counters show how often something happens; events show what happened.
+// Throttles the entries about a pool or backend in the event log: each kind is reported at most once per interval, with
+// the number of occurrences since the last report.
 
 const EVERY_MS = 1_000;
 

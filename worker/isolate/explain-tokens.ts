@@ -1,5 +1,6 @@
-// Issues and checks explain tokens. The Telemetry object makes their key at random. A key made from a configured secret
-// would let anyone with a token test guesses of that secret. An edge fetches the key for the first token that is
+// Issues and checks explain tokens: signed, expiring values that a request carries to have the edge's decisions about
+// it recorded. The Telemetry Durable Object generates the signing key at random, because a key made from a configured
+// secret would let anyone with a token test guesses of that secret. An edge fetches the key for the first token that is
 // well-formed, and again if a token does not verify, but not often: anyone can send tokens.
 
 import { readExplainToken, signedExplainToken, unsignedExplainToken } from '../../core/explain-token.ts';
@@ -23,7 +24,7 @@ export class ExplainTokens {
   #key = '';
   /** When the key was last fetched again, or could not be fetched. */
   #fetchedAt = Number.NEGATIVE_INFINITY;
-  /** When valid tokens expire. Clients send the same token many times. */
+  /** The expiry times of verified tokens. Clients send the same token many times. */
   readonly #valid = new TwoGenerationLru<number>(REMEMBERED_MAX);
 
   constructor(deps: ExplainTokenDependencies) {
@@ -58,7 +59,7 @@ export class ExplainTokens {
     return false;
   }
 
-  /** True if the key may have changed. */
+  /** Fetches the key again, unless that was done recently. Returns true if it may have changed. */
   async #refetchKey(): Promise<boolean> {
     const { now, fetchKey } = this.#deps;
     if (now() - this.#fetchedAt < KEY_EVERY_MS) return false;

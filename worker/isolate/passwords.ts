@@ -1,4 +1,5 @@
-// Checks user names and passwords of `basicAuth` (RFC 7617).
+// Verifies HTTP Basic credentials (RFC 7617) for routes with `basicAuth`. PBKDF2 is expensive, so the isolate caches
+// the results, and a budget throttles clients that send wrong passwords.
 import { type PasswordHash, parsePasswordHash } from '../../core/config/schema/password-hash.ts';
 import { isSameText } from '../../core/same-text.ts';
 import {
@@ -21,7 +22,10 @@ export class Passwords {
   /** A browser sends its password with every request. Wrong ones are kept apart, so that they evict no right one. */
   readonly #right: TwoGenerationLru<true>;
   readonly #wrong: TwoGenerationLru<true>;
-  /** Clients that have passed: each alone, and with the digest of its credentials. */
+  /**
+   * Clients that have authenticated, each under two keys: the client alone, and the client with the digest of its
+   * credentials.
+   */
   readonly #passed = new TwoGenerationLru<true>(2 * CLIENTS_MAX);
   readonly #hashing: SingleFlight<void>;
   #mac: ((text: string) => Promise<string>) | null = null;

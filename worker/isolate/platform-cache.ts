@@ -1,8 +1,9 @@
-// The cache tier between the isolates' memory and the shards: Cloudflare's per-data-center cache, where isolates share
-// what they have read from shards. A copy records the log position of its group at which it was read. An isolate uses
-// it only while the isolate itself knows that readers need nothing newer (core/replication/client/copy-freshness.ts).
-// Neither other clocks nor the cache's own TTLs decide. The largest bodies are stored separately, in chunks under their
-// hashes.
+// The cache tier between the isolates' memory and the shards: Cloudflare's per-data-center cache (the Cache API), where
+// isolates share copies of responses that they have read from shards. A copy records its shard's log position at the
+// time of the read. An isolate uses it only while it knows from that shard's replies that the copy is recent enough
+// (core/replication/client/copy-freshness.ts); neither other clocks nor the cache's own TTLs decide. The largest bodies
+// are stored separately, in chunks under their hashes. Isolates also leave notices here, short-lived texts by which
+// they coordinate their calls to a shard.
 
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../core/cache/stored-response.ts';
@@ -43,11 +44,11 @@ const READ_LARGE_MS = 1_000;
 const LOST_MS = 1_000;
 
 interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
-  /** The full key: names are digests. */
+  /** The full cache key, since entries are named by its digest. */
   readonly key?: string;
   /** Used instead of `key`, so that older releases do not take the response for one with an empty body. */
   readonly chunked?: { readonly key: string; readonly body: ChunkedBody };
-  /** Of the body that follows. Older releases do not state it. */
+  /** The length of the body that follows. Older releases do not state it. */
   readonly bodyBytes?: number;
   /** Missing in copies that the first release left, which are not used. */
   readonly appliedT?: number;
@@ -109,7 +110,7 @@ export class PlatformCache {
     });
   }
 
-  /** Does nothing while another request stores the same key. Never rejects. */
+  /** Stores a copy. Does nothing while another request stores the same key. Never rejects. */
   async keep(key: string, copy: PlatformCopy): Promise<void> {
     if (!this.#isAvailable || this.#puts.isInFlight(key)) return;
     await this.#puts.run(key, async () => {
@@ -139,7 +140,8 @@ export class PlatformCache {
   }
 
   /**
-   * Copies the bytes before it returns. Does nothing if memory is short, or while they are being stored. Never rejects.
+   * Stores a chunk, copying the bytes before it returns. Does nothing if memory is short, or while they are being
+   * stored. Never rejects.
    */
   async keepChunk(key: string, hash: string, bytes: Uint8Array): Promise<void> {
     const name = urlAt(key, `${this.#deps.prefix}/chunks/${hash}`);
@@ -160,7 +162,7 @@ export class PlatformCache {
     });
   }
 
-  /** Never rejects. */
+  /** Stores a notice about the key for `seconds`. Never rejects. */
   async leaveNotice(key: string, topic: NoticeTopic, text: string, seconds: number): Promise<void> {
     const name = await nameOf(key, this.#deps.prefix);
     const notice = new Response(text, { headers: { 'cache-control': `max-age=${seconds}` } });
@@ -223,7 +225,7 @@ function encode(key: string, { stored, body: held, ...read }: PlatformCopy): Uin
   return bytes;
 }
 
-/** null if the copy is of another key, incomplete, or was written by other code. */
+/** Returns null if the copy is of another key, is incomplete, or has another release's format. */
 function decode(key: string, bytes: Uint8Array): PlatformCopy | null {
   try {
     const bodyFrom = 4 + new DataView(bytes.buffer).getUint32(0);

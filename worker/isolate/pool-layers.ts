@@ -1,5 +1,5 @@
-// Builds the layers around a pool's strategy: tiers by the client's region, slow start, and bounded load. A pool that
-// uses none of them gets null, and pays nothing.
+// Builds the optional layers around a pool's load balancing strategy: tiers by priority and by the client's region,
+// slow start, bounded load and spreading of hot keys. A pool that uses none of them gets null, and pays nothing.
 import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { divideIntoTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import type { SelectionLayers } from '../../core/load-balancing/selection/selection-layers.ts';

@@ -1,5 +1,6 @@
-// Builds the pools of the current configuration. A pool that changes gets new balancers, while what was measured is kept
-// by id (backend-state.ts, pool-state.ts).
+// Builds and caches this isolate's runtime objects for the configured backend pools: their load balancers and the state
+// of their backends. A pool whose configuration changes gets new balancers, while its measurements are kept by name and
+// id (backend-state.ts, pool-state.ts).
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
 import { strategyAfterRefusal } from '../../core/load-balancing/selection/refusal-strategy.ts';
@@ -31,7 +32,10 @@ type Choosers = Chooser & Pick<RuntimePool, 'others'>;
 
 export class PoolRegistry {
   readonly #deps: PoolDependencies;
-  /** By definition: an unchanged snapshot keeps its objects, so each pool of a version is built once. */
+  /**
+   * Keyed by the pool's configuration object: an unchanged snapshot keeps its objects, so each pool of a version is
+   * built once.
+   */
   readonly #built = new WeakMap<Pool, RuntimePool>();
   /** By "POOL/BACKEND"; neither name contains a slash. */
   readonly #backendStates = new Map<string, BackendState>();

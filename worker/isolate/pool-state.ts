@@ -1,4 +1,5 @@
-// What this isolate knows of one pool. It is kept by name when the configuration changes.
+// This isolate's in-memory state for one backend pool: outlier detection, slow start, retry budget, wait queue and
+// more. It is not shared with other isolates, and survives configuration changes as long as the pool keeps its name.
 
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
@@ -26,12 +27,12 @@ export interface PoolState {
   readonly slowStart: SlowStart;
   readonly retryBudget: RetryBudget;
   readonly hedgeDelay: HedgeDelay;
-  /** Only counted in pools whose backends refuse. */
+  /** How often each backend sheds load. Only counted in pools with `refusals`. */
   readonly refusalShares: RefusalShares;
   /** The queue of requests that wait for a permit. */
   readonly waiting: WaitQueue;
   readonly events: EventThrottle;
-  /** Copies in flight to this pool. */
+  /** Mirrored requests in flight to this pool. */
   readonly mirrors: Set<MirrorCopy>;
 }
 
@@ -51,7 +52,7 @@ export function newPoolState({ outlier, retryBudget }: Pool, random: Random): Po
   };
 }
 
-/** Applies a new version of the pool. What is known is kept by id. */
+/** Applies a new version of the pool's configuration. Backends that keep their id keep their state. */
 export function redefinePoolState(
   { outliers, reachability, suspicions, slowStart, retryBudget, hedgeDelay, refusalShares }: PoolState,
   { outlier, backends, slowStart: slowStartParameters, retryBudget: budget, fallbackPool }: Pool,

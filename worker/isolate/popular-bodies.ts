@@ -1,5 +1,6 @@
-// Chooses the hits whose large body is read into memory: the second of a key within a short time, and one at a time.
-// Reading it whole delays that response, and a body that is requested once would only evict others.
+// The admission policy for large bodies in the isolate's memory cache: a body is read into memory only on a repeated
+// hit of a recent key, and by one request at a time. Buffering it delays that response, and a body that is requested
+// once would only evict others.
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 
 const KEYS_MAX = 64;

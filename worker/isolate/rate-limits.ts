@@ -1,4 +1,6 @@
-// The counts behind the rate limits of routes: this isolate's own, and its share of the global ones.
+// Counts requests for the rate limits of routes. A per-edge limit is counted in this isolate alone. For a global limit,
+// the isolate requests grants (batches of allowed requests) from a counter in a Durable Object and spends them locally,
+// as its share. While that counter is unreachable, the isolate decides alone.
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
@@ -12,7 +14,7 @@ import {
 import type { SpendRequest } from '../../durable-objects/interfaces/shard-replica.ts';
 import { type Background, sleep, within } from '../../runtime/waiting.ts';
 
-/** Even a near counter may have to start first. */
+/** Even a nearby counter object may have to start first. */
 const TIMEOUT_MS_MIN = 1_000;
 const TIMEOUT_MS_MAX = 3_000;
 /** How long a counter is not called after a failure. A late grant ends the pause. */
@@ -84,7 +86,10 @@ export class RateLimits {
     return local.isAllowed ? this.#shares.borrow(key, rule, this.#now()) : local;
   }
 
-  /** Waits for the call in flight and, if its grant is too small, for the next. Null: the counter is unreachable. */
+  /**
+   * Waits for the call in flight and, if its grant is too small, for the next. Returns null if the counter is
+   * unreachable.
+   */
   async #waitForGrant(key: string, rule: RateRule, counter: GlobalCounter): Promise<RateLimitStatus | null> {
     const link = this.#links.get(counter.name) ?? {
       roundTrip: new RoundTrip(),
@@ -116,7 +121,7 @@ export class RateLimits {
     return waiter.standing;
   }
 
-  /** Uses the grant however late it comes. */
+  /** Requests a grant and distributes it to the waiters, however late it arrives. */
   async #call(queue: Queue, link: CounterLink, counter: GlobalCounter): Promise<void> {
     const { key, rule, waiters } = queue;
     const sentAt = this.#now();

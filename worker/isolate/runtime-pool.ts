@@ -1,4 +1,5 @@
-// A pool and its backends, ready for requests. pool-registry.ts builds them.
+// The types of a backend pool and its backends as the data plane uses them: the configuration together with this
+// isolate's balancers and state. pool-registry.ts builds them.
 import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import type { TiersFor } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import type { Balancer, PoolView } from '../../core/load-balancing/strategies/balancer.ts';
@@ -19,10 +20,10 @@ export interface RuntimeBackend {
   readonly origin: string;
   /** "" or "/…" without a trailing slash. */
   readonly basePath: string;
-  /** Null if it is reached over the network. */
+  /** The Worker binding through which the backend is reached; null if it is reached over the network. */
   readonly binding: Binding<Service> | null;
   readonly state: BackendState;
-  /** The number of its requests in flight decides which requests it gets. */
+  /** True if its number of requests in flight affects selection, through the strategy or a concurrency limit. */
   readonly isLoadUsed: boolean;
   /** What has been learned about transports. Kept for this definition only: another URL may need another transport. */
   readonly transportLimits: TransportLimits;
@@ -40,7 +41,10 @@ export interface RuntimePool {
    * them.
    */
   readonly layers: PoolLayers | null;
-  /** Chooses after a refusal. Null if the backends of the pool do not refuse, or `balancer` chooses then too. */
+  /**
+   * Chooses another backend after one has shed a request. Null if the pool's backends do not shed load, or `balancer`
+   * chooses then too.
+   */
   readonly others: Chooser | null;
   /** What is measured of the backends, at that time (epoch ms). */
   viewAt(nowMs: number): PoolView;

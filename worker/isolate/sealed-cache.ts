@@ -1,6 +1,7 @@
-// Values that the isolates of one data center leave for each other in Cloudflare's cache. Other Workers of the zone can
-// open that cache too, so entries have secret names and are encrypted and authenticated (AES-GCM). The key follows from
-// what only this deployment has, even in an isolate that has never reached an object.
+// An encrypted store in Cloudflare's per-data-center cache, through which isolates share their configuration
+// (shared-snapshots.ts). Other Workers of the zone can open that cache too, so entries have secret names and are
+// encrypted and authenticated (AES-GCM). The key is derived from a secret and the deployment's id, which an isolate has
+// even before it has reached any Durable Object.
 import { hexOf } from '../../core/hex.ts';
 import { VERSION } from '../../core/version.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';

@@ -1,5 +1,7 @@
-// What the isolates of a data center share through its cache (core/directory/shared-checks.ts): the latest
-// configuration check, which is small and read often, and the snapshot itself.
+// Shares the configuration among the isolates of a data center through its cache, so that fewer of them poll the
+// Directory, the Durable Object that stores it (core/directory/shared-checks.ts). There are two entries: the result of
+// the latest check for a newer version, which is small and read often, and the snapshot (configuration, health and
+// shard map) itself.
 import {
   areSame,
   isStoredUsable,
@@ -31,7 +33,7 @@ export class SharedSnapshots {
   readonly #reads: SingleFlight<StoredSnapshot | null>;
   /** What the cache held when this isolate last read or wrote it. */
   #stored: StoredSnapshot | null = null;
-  /** Differs between isolates, or all would store at once. */
+  /** How long until the same snapshot is written again. It differs between isolates, or all would write at once. */
   readonly #storeAgainMs: number;
 
   constructor(deps: SharedSnapshotsDependencies) {
@@ -65,7 +67,10 @@ export class SharedSnapshots {
     });
   }
 
-  /** Writes unless the cache is known to have a recent copy of the same. Returns when that copy is due again. */
+  /**
+   * Writes the snapshot, unless the cache is known to have a recent copy of it. Returns the time at which the next
+   * write is due.
+   */
   keep(
     user: CacheUser,
     local: StoredSnapshot,

@@ -39,12 +39,12 @@ export function keyInPool(key: string, fallback: string | null): string {
   return fallback === null ? key : `fallback ${fallback} ${key}`;
 }
 
-/** The name under which it is remembered that a retry has taken a key's fetch to a fallback pool. */
+/** The entry which records that a retry has taken a key's fetch to a fallback pool. */
 export function keyOfFailedOverFetch(key: string): string {
   return `diverted ${key}`;
 }
 
-/** The name under which the responses to POSTs of a key are remembered. */
+/** The entry which records that responses to POSTs of a key cannot be stored. */
 export function keyOfPosts(key: string): string {
   return `POST ${key}`;
 }

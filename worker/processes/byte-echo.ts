@@ -1,4 +1,5 @@
-// A Worker beside the edge on plain workerd, which runs the runtime's own HTTP client over a socket.
+// A helper Worker for self-hosted workerd, called only by the edge, which runs the runtime's own HTTP client over a
+// socket.
 //
 // http://echo/ converts headers to bytes and back. JavaScript can only read and write them as UTF-8 ("Received header
 // values are UTF-8 decoded", workerd #6927), while a copy of Headers keeps all bytes. So this Worker has the runtime

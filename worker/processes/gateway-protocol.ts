@@ -1,5 +1,5 @@
-// The protocol between the processes of one machine: batched calls to Durable Objects through a gateway Worker
-// (objects-gateway.ts).
+// The protocol between the processes of a self-hosted edge on one machine. One process hosts the Durable Objects, and
+// the others send it batched calls through a gateway Worker (objects-gateway.ts; the client is objects-elsewhere.ts).
 
 /** One call of an object's method. */
 export interface ObjectCall {
@@ -30,5 +30,5 @@ export interface ObjectsGateway {
   fetch(request: Request): Promise<Response>;
 }
 
-/** Has the encoded name of the binding, a blank, and the encoded name of the object. */
+/** A header with the URL-encoded name of the binding, a space, and the URL-encoded name of the object. */
 export const OBJECT_FIELD = 'roundel-object';

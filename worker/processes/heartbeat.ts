@@ -1,5 +1,6 @@
-// Responds to the supervisor's heartbeat (local/supervision/heartbeat.ts). It calls no object, so it shows only that
-// this process runs. The request stays open, and a byte in its body announces the drain.
+// Responds to the liveness check of the self-hosted supervisor (local/supervision/heartbeat.ts). It calls no Durable
+// Object, so it shows only that this process runs. The request stays open, and a byte in its body starts the drain
+// (graceful shutdown).
 
 import { beginDrain } from '../../runtime/drain.ts';
 import { sleep, within } from '../../runtime/waiting.ts';

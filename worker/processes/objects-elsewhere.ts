@@ -1,7 +1,7 @@
-// Bindings of Durable Object namespaces where several processes of one machine serve the same port. The rest of the
-// code uses them like any other: objects in another process are called through its gateway, and the
-// configuration that the Directory gives an edge is that for its process. workerd makes these bindings by the functions
-// below ("wrapped" in its schema).
+// Stand-ins for Durable Object namespaces, for a self-hosted edge in which several processes serve the same port and
+// one of them hosts the objects. The rest of the code uses them like any other namespace. Objects in another process
+// are called through its gateway, and the configuration that the Directory returns is adapted to the calling process's
+// share. workerd creates these bindings by calling the exported functions below ("wrapped" bindings in its schema).
 import { configForProcess, type ProcessShare } from '../../core/config/process-share.ts';
 import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
@@ -26,7 +26,7 @@ interface NearBinding {
 
 type Method = (...given: readonly unknown[]) => Promise<unknown>;
 
-/** Objects of another process. */
+/** Creates a namespace whose objects are in another process. */
 export function far({ gateway, binding, part }: FarBinding): Namespace {
   const idFromName = (name: string) => ({ name });
   const get = (id: object) => {
@@ -40,7 +40,7 @@ export function far({ gateway, binding, part }: FarBinding): Namespace {
   return { idFromName, get };
 }
 
-/** The Directory of this process. */
+/** Wraps the Directory's namespace in the process that hosts it. */
 export function near({ namespace, part }: NearBinding): Namespace {
   return {
     idFromName: (name) => namespace.idFromName(name),
@@ -53,7 +53,7 @@ export function near({ namespace, part }: NearBinding): Namespace {
   };
 }
 
-/** Other processes that serve the same port, by any names. */
+/** Lists the bindings to the other processes that serve the same port. */
 export const others = (edges: object): readonly unknown[] => Object.values(edges);
 
 function fetchOf(gateway: ObjectsGateway, binding: string, name: string): Method {
@@ -85,12 +85,12 @@ interface PendingCall {
   settle(outcome: CallOutcome): void;
 }
 
-/** Calls that the present turn has made so far. */
+/** The calls made since the current batch was opened. It is sent in the next microtask. */
 let batch: PendingCall[] | null = null;
 
 /**
- * Calls that a request makes in one turn are batched: a call to another process costs several times as much as one
- * within.
+ * Calls that a request makes synchronously, one after another, are batched: a call to another process costs several
+ * times as much as one within.
  */
 async function callBatched(gateway: ObjectsGateway, call: ObjectCall): Promise<unknown> {
   const outcome = await new Promise<CallOutcome>((resolve) => {

@@ -1,5 +1,6 @@
-// The gateway to the Durable Objects: a Worker beside the edge in the process that hosts them. It calls them for the
-// other processes of this machine, without a token: only the folder of its socket keeps other users out.
+// The gateway to the Durable Objects of a self-hosted edge with several processes: a Worker in the process that hosts
+// the objects, which calls them on behalf of the other processes. It checks no token: only the permissions of its
+// socket's folder keep other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
 import { RunningCalls } from './running-calls.ts';

@@ -1,5 +1,6 @@
-// Propagates purges between the processes of one machine that serve the same port. A client's next request may reach
-// another process, so all of them drop their purged copies before the client gets its response.
+// Evicts purged responses from the memory cache of this isolate and, where a self-hosted edge runs several processes on
+// the same port, from that of its peers. A client's next request may reach another process, so the purge waits for
+// them, for up to a second, before the client gets its response.
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
@@ -7,15 +8,15 @@ import type { Edge } from '../isolate/edge.ts';
 export interface PeerPurge {
   /** Keys of cached responses. */
   readonly keys: readonly string[];
-  /** The marks of purged tags, prefixes or everything (`marksOfScopes`). */
+  /** The invalidation hashes of purged tags, prefixes or everything (`marksOfScopes`). */
   readonly marks?: readonly number[];
   /** The purge's log position in each group: later lookups read nothing older. */
   readonly seen: readonly (readonly [groupId: string, viewstamp: Viewstamp])[];
-  /** Of the map that has these groups. */
+  /** The epoch of the last change of slot ownership in the shard map that the purge used. */
   readonly ownersSince?: number | undefined;
 }
 
-/** Only another process of this edge sends it. */
+/** The header that identifies a purge from a peer process. */
 const PEER_PURGE_HEADER = 'roundel-purged-here';
 const PEER_TIMEOUT_MS = 1_000;
 
@@ -30,12 +31,12 @@ export async function evictInAllProcesses(edge: Edge, purged: PeerPurge): Promis
     headers: { Authorization: `Bearer ${token?.trimEnd()}`, [PEER_PURGE_HEADER]: 'yes' },
     body: JSON.stringify(purged),
   };
-  // A process that does not respond has exited, and restarts with empty memory.
+  // Best effort: a process that does not respond has probably exited, and restarts with empty memory.
   const notified = others.map((other) => other.fetch('http://edge/', message).catch(() => {}));
   await within(Promise.all(notified), PEER_TIMEOUT_MS);
 }
 
-/** null if the request is not from another process of this edge. */
+/** Applies a purge that a peer process has sent. Returns null for any other request. */
 export async function handlePeerPurge(request: Request, edge: Edge): Promise<Response | null> {
   if (edge.env.ROUNDEL_OTHERS === undefined || !request.headers.has(PEER_PURGE_HEADER)) return null;
   const { rolesOf } = await import('../api/auth.ts');
@@ -50,7 +51,7 @@ export async function handlePeerPurge(request: Request, edge: Edge): Promise<Res
 function evictLocally(edge: Edge, { keys, marks = [], ownersSince }: PeerPurge): void {
   edge.shards.cache.recordPurgeEpoch(ownersSince);
   const config = edge.snapshots.peek()?.config;
-  // Nothing has been kept before the first configuration.
+  // Nothing is cached before the first configuration.
   if (config === undefined) return;
   const memory = edge.memory(config.l1.bytesMax);
   if (marks.length > 0) memory.invalidateByMarks(marks, edge.now());

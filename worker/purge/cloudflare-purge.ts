@@ -1,5 +1,5 @@
-// Cloudflare's own purge API over this cache, so that its clients and plugins work with another base URL:
-// https://developers.cloudflare.com/api/resources/cache/methods/purge/
+// Emulates Cloudflare's purge API on top of Roundel's cache, so that existing clients and plugins work by changing
+// their base URL. It never calls Cloudflare. https://developers.cloudflare.com/api/resources/cache/methods/purge/
 import * as z from 'zod';
 import { anyCaseMark, anyQueryMark } from '../../core/cache/purging/purge-marks.ts';
 import type { Config } from '../../core/config/schema/schema.ts';

@@ -1,4 +1,5 @@
-// The dry run of a PURGE or BAN request.
+// The dry run of a PURGE or BAN request, for `explain`: reports which route would accept it, whether its sender is
+// authorized and what it selects. Nothing is purged.
 import type { Explained } from '../../core/api/explain.ts';
 import { parseTarget } from '../../core/http/url/target.ts';
 import { evaluatePurge } from '../../core/purge-method/evaluate-purge.ts';

@@ -1,5 +1,5 @@
-// The call that purges cached responses and empties key-value namespaces. It responds with 200 only when no later read
-// can find what was there.
+// The API endpoint `POST /v1/purge`, which purges cached responses and empties key-value namespaces, or only counts
+// them in a dry run. A purge responds with 200 only when every shard has confirmed it.
 import * as z from 'zod';
 import { previewSchema, purgedSchema } from '../../core/api/purge.ts';
 import { json, type Operation, operation } from '../api/operation.ts';

@@ -1,4 +1,5 @@
-// What a purge selects: checked, and turned into the keys, tags and prefixes that shards know.
+// The schema of a purge request, and its conversion into a selection: the cache keys, tags and prefixes that shards
+// delete by. It also checks that the caller's role may purge them.
 import * as z from 'zod';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';

@@ -1,4 +1,5 @@
-// Purges what a PURGE or BAN request selects.
+// Executes an authorized PURGE or BAN request (purge-method.ts): translates what it selects into a purge of the admin
+// API, for both http and https. A sender that is authorized only by its IP address may be limited to certain routes.
 import { routeMark } from '../../core/cache/purging/purge-marks.ts';
 import { inBothSchemes } from '../../core/purge-method/concerned-routes.ts';
 import type { EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';

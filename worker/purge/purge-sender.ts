@@ -1,4 +1,5 @@
-// Authorizes the sender of a PURGE or BAN request, by a token or by their address.
+// Authorizes the sender of a PURGE or BAN request, by an API token or by its IP address (`cache.purgeAllow`), and
+// removes the edge's tokens from a request that goes on to the origin.
 import type { Explained } from '../../core/api/explain.ts';
 import { addressReason, type EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';
 import { hasToken, type Role, roleFor, rolesOf, type Secrets } from '../api/auth.ts';

@@ -1,4 +1,6 @@
-// Executes a purge and waits until its guarantee holds, for the admin API and for the purge dialects of other products.
+// Executes a purge through the purge coordinator, the Durable Object that sends it to the shards, and waits until the
+// requested guarantee (`committed` or `strict`) holds. It also evicts the local cached copies. Used by the admin API,
+// PURGE and BAN requests, and the emulation of Cloudflare's API.
 
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import { marksOfScopes } from '../../core/purging/plan-purge.ts';
@@ -25,7 +27,7 @@ export interface PurgeCaller {
 /** Receives the purge's log position in each group. */
 type SessionObserver = Pick<Session, 'recordPosition' | 'recordMapEpoch'>;
 
-/** `by`: the role of the caller. Throws a problem until the guarantee holds. */
+/** `by` is the caller's role. Throws a `Problem` if the guarantee does not hold yet. */
 export async function runPurge(
   caller: PurgeCaller,
   by: Role,
@@ -65,7 +67,7 @@ export async function purgeSelection(
   }
   const { ownersSince } = reply;
   session?.recordMapEpoch(ownersSince);
-  // The caller may read here next.
+  // The caller's next read may reach this isolate, so its memory cache must not serve what was purged.
   const marks = marksOfScopes({ ...selection, namespaces: [] });
   await evictInAllProcesses(edge, { keys: selection.keys, marks, seen, ownersSince });
   const { shards, missing, strictInMs, tookMs, matched = null } = reply;

@@ -1,4 +1,5 @@
-// The RPC that carries a batch of operations to a replica.
+// Sends one batch of operations, which call-batcher.ts has collected from concurrent requests, to a shard replica by
+// the fitting RPC, and maps the reply to one outcome per operation.
 import { PROTOCOL_VERSION, protocolOfCommands } from '../../core/replication/state/messages.ts';
 import type {
   EdgeHeader,

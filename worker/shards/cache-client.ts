@@ -1,5 +1,6 @@
-// The edge's client for cached responses: lookups, leases, fills and purges of single keys. If a group replies `moved`,
-// the call is routed again by a newer map (router.ts).
+// The edge's RPC client for the cached responses in shards: lookups, leases (the permission for one request to fetch
+// and store a key), fills (stores) and purges of single keys. If a shard's replica group replies `moved` during
+// resharding, the call is routed again by a newer shard map (router.ts).
 
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
@@ -37,7 +38,10 @@ import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-c
 import { toStaged, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 
 export type Lookup = LookupResult & { readonly groupId: string };
-/** `not-held` also stands for any failure. */
+/**
+ * The result of a held lookup, a long poll that ends when another request's fetch does. `not-held` also stands for any
+ * failure.
+ */
 export type HeldLookup = Lookup | Exclude<FillAwaited, LookupResult>;
 
 export interface LookupOptions {
@@ -57,7 +61,7 @@ export interface LookupOptions {
   readonly asker?: string;
   readonly storesFromSecond?: boolean;
   readonly tag?: string;
-  /** The newest change of the key's group that this isolate knows. */
+  /** The log timestamp of the newest change in the key's group that this isolate knows. */
   readonly seenT?: number | undefined;
   readonly chunksAbove?: number | undefined;
 }
@@ -115,7 +119,7 @@ export class CacheClient {
     return isMapOutdated(map, this.#purgedUnder);
   }
 
-  /** The newest purge that this isolate requested; null if there is none. */
+  /** The log position of the newest purge that this isolate requested; null if there is none. */
   lastPurgeIn(groupId: string): Viewstamp | null {
     return this.#purges.lastIn(groupId);
   }
@@ -294,7 +298,7 @@ export class CacheClient {
   }
 }
 
-/** `seenT` is a time of the key's group in the caller's map, and means nothing to another group. */
+/** `seenT` is a log timestamp of the key's group in the caller's map, and means nothing to another group. */
 function seenIn(group: ShardGroup, map: ShardMap, { key, seenT }: Pick<LookupOptions, 'key' | 'seenT'>) {
   if (!seenT || map.groups[group.shard] === group) return seenT;
   return groupOfKey(map, key).groupId === group.groupId ? seenT : 0;

@@ -1,4 +1,4 @@
-// Finds the replica group that holds a key.
+// Finds the replica group (the replicas of one shard) that holds a key, according to a shard map.
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 

@@ -1,6 +1,7 @@
-// The edge's client for key-value data. A value that is absent differs from one that could not be read. If a group replies
-// `moved`, the call is routed again by a newer map (router.ts). Totals, namespace listings and cross-shard transactions
-// have files of their own.
+// The edge's RPC client for the key-value data in shards: reads, writes, batches and listings. An absent value is
+// reported differently from one that could not be read. If a shard's replica group replies `moved` during resharding,
+// the call is routed again by a newer shard map (router.ts). Aggregates, namespace listings and cross-shard
+// transactions have files of their own.
 
 import { LINES_TRY_MS, type ShardLines } from '../../core/backup/shard-lines.ts';
 import type { Bookmark } from '../../core/replication/client/bookmark.ts';

@@ -1,5 +1,6 @@
-// Routes an operation by the isolate's newest shard map, and reroutes it while its group replies `moved`
-// (core/sharding/rerouting).
+// Routes an operation to its shard by the isolate's newest shard map. During resharding a replica group replies `moved`
+// for keys that it does not serve; the router then waits for a newer map and tries again (core/sharding/rerouting). It
+// has nothing to do with HTTP routes.
 import type { Random } from '../../core/random.ts';
 import {
   afterLeg,
@@ -15,7 +16,7 @@ export interface MapSource {
   newest(): ShardMap | null;
   /** The newest map in which slots belonged to other groups. */
   former(): ShardMap | null;
-  /** Queries the Directory in the background. */
+  /** Requests a newer map from the Directory, the Durable Object that stores it, in the background. */
   refresh(): void;
 }
 
@@ -29,7 +30,7 @@ export interface RouterDependencies {
 export interface RoutingAttempt {
   readonly map: ShardMap;
   readonly deadlineMs: number;
-  /** To be passed on as the call's option. */
+  /** How often the operation has been rerouted under this map. Pass it on as the call's `turn` option. */
   readonly turn: number;
   leftMs(): number;
 }
@@ -66,8 +67,9 @@ export class Router {
   }
 
   /**
-   * A returned failure covers all routing attempts. The deadline restarts with the first `moved`, since a failover may
-   * have used it up. `hasFallback`: the caller can do without the shard.
+   * Calls `run` with the newest map, and again while it fails with `moved`. A returned failure covers all routing
+   * attempts. The deadline restarts with the first `moved`, since a failover may have used it up. Set `hasFallback` if
+   * the caller can do without the shard.
    */
   async routed<T extends Typed>(
     given: ShardMap,
@@ -97,7 +99,7 @@ export class Router {
     }
   }
 
-  /** For an operation that means this group and no other. */
+  /** Like `routed`, for an operation on one specific group. Returns `replaced` if that group has left the map. */
   async whileMapped<T extends Typed>(
     map: ShardMap,
     { groupId, shard }: ShardGroup,

@@ -1,4 +1,5 @@
-// Sends one write to the primary of its key's group. Every attempt has the same request id, so it takes effect once.
+// Sends one write (a command) to the primary of its key's shard, after uploading the chunks of a large body. Every
+// attempt has the same request id, so it takes effect once. The cache client and the key-value client both use it.
 import type { CacheValidity } from '../../core/replication/state/client-requests.ts';
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
@@ -24,7 +25,7 @@ export interface WriteOutcome {
   readonly bookmark: Viewstamp;
   /** The request id was already known, and this is its original result. */
   readonly isRepeat?: boolean | undefined;
-  /** For a stored fill: terms on which a copy may be kept, as after a lookup. */
+  /** For a stored fill: how long the edge may cache a copy of the response, as after a lookup. */
   readonly copy?: CacheValidity | undefined;
 }
 

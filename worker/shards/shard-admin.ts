@@ -1,4 +1,4 @@
-// Administrative calls to single replicas. They are not retried.
+// Administrative calls to single shard replicas: reading their status, and erasing one's storage. They are not retried.
 import type { Holder } from '../../core/sharding/key-owners.ts';
 import type { ShardGroup, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import type { ReplicaStatus } from '../../durable-objects/interfaces/shard-replica.ts';

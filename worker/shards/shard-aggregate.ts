@@ -1,5 +1,6 @@
-// Aggregates a namespace's entries over every shard that may hold some. Each shard is scanned call by call, and a call
-// that fails is retried from where the previous one ended.
+// Computes an aggregate over the key-value entries of a namespace: every shard that may hold some reduces its own, and
+// the edge merges the results. Each shard is scanned call by call, and a call that fails is retried from where the
+// previous one ended.
 import { readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { type ReadOptions, requirementOf } from '../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
@@ -28,7 +29,7 @@ export interface AggregateQuery {
 
 /** For one call, of which a large shard takes many. */
 const CALL_DEADLINE_MS = 9_000;
-/** A busy replica pauses between the turns of a call. */
+/** The timeout of one attempt. It is long because a busy replica pauses between the steps of a call. */
 const CALL_TRY_MS = 3_000;
 
 /** All or nothing: if one shard does not reply, the whole aggregation fails. If groups are replaced, it starts over. */

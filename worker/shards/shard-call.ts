@@ -1,6 +1,7 @@
-// Calls a shard's replica group from the edge, through its gates and the retry loop. Each attempt makes a stub of its own,
-// since a stub is dead after an exception and belongs to the request that made it. Batched operations share the stub of
-// the request that sends the batch.
+// Makes the edge's RPCs to a shard's replicas, alone or batched, through admission control (shard-gates.ts) and the
+// retry loop with failover (runtime/retry-loop.ts). Each attempt makes a Durable Object stub of its own, since a stub
+// is dead after an exception and belongs to the request that made it. Batched operations share the stub of the request
+// that sends the batch.
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { type AdaptiveTimeout, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
 import { type FailedTry, type GroupCall, needsRelay, thrown } from '../../core/sharding/group-call.ts';
@@ -92,7 +93,7 @@ export interface BatchedCallOptions<A> extends Omit<CallOptions<A>, 'isTypical' 
   readonly read?: (outcome: FromGroup<BatchableOutcome>) => A;
 }
 
-/** It leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
+/** Leaves time for a failover: key-value data has no other source, and the shard of a large body has just replied. */
 export const READ_DEADLINE_MS = 5_000;
 
 const NO_HINTS: ReplicaHints = { suspects: null, relay: false };
@@ -215,7 +216,8 @@ export class ShardCaller {
     tryCall: TryCall<A>,
   ): Promise<CallOutcome<A>> {
     const { lane = 'other', probe, anyReplica = false } = options;
-    // A cache lookup can fall back to the origin instead.
+    // If the majority is lost, key-value reads look for a surviving replica. A cache lookup falls back to the origin
+    // instead.
     const seeksSurvivor = anyReplica && lane === 'other';
     return this.#gates.pass(group, {
       lane,

@@ -1,5 +1,6 @@
-// Admission control for an isolate's shard calls: passes each operation through the concurrency limit, queue and
-// circuit breaker of its gate (core/overload/call-gate.ts).
+// Admission control for an isolate's shard calls: passes each operation through a gate, which combines a concurrency
+// limit, a queue and a circuit breaker (core/overload/call-gate.ts). There is one gate per shard and lane (class of
+// operation).
 
 import {
   CALL_LIMITS,

@@ -1,4 +1,5 @@
-// Lists a page of namespaces, or of the key groups of one, merged from all shards that may hold key-value entries.
+// Lists a page of key-value namespaces, or of the key groups in one (sets of keys that share a shard), merged from all
+// shards that may hold key-value entries.
 import type { NamesQuery } from '../../core/replication/reads/names.ts';
 import { mayHold } from '../../core/sharding/key-owners.ts';
 import { mergePages, type Page } from '../../core/sharding/merge-pages.ts';

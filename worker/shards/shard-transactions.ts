@@ -1,6 +1,7 @@
-// Runs transactions and snapshot reads at the edge: makes the calls that core/transactions requests, using one shard
-// map per routing attempt. Their commands are not batched with those of other requests: one that waits for an intent
-// would hold back the replies that resolve that intent.
+// Runs cross-shard key-value transactions (two-phase commit) and snapshot reads at the edge. The protocol is in
+// core/transactions, as generators; this file makes the calls that they request, using one shard map per routing
+// attempt. Their commands are not batched with those of other requests: one that waits for an intent (a prepared write
+// that locks its key) would hold back the replies that resolve that intent.
 import type { Random } from '../../core/random.ts';
 import type { SeenEntries, SeenEntry } from '../../core/replication/reads/read-entries.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
@@ -54,7 +55,7 @@ const CALL_MS = 5_000;
  */
 const KEYS_PER_SECOND = 500;
 
-/** The result's `groupId` is that of the transaction's home group, which has given the result. */
+/** The result's `groupId` is that of the first key's group, which records the transaction's decision. */
 export function runTransaction(
   deps: TransactionDependencies,
   given: ShardMap,

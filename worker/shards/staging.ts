@@ -1,7 +1,6 @@
-// Converts commands from the form that the edge makes, with plain bytes as body, to the form that a shard logs: with
-// the body inline, or in chunks that are staged ahead, so that no log entry grows with the body. Chunks are not sent
-// while the body is still arriving: one that is truncated, too long or overtaken by a purge would have been written for
-// nothing.
+// Staging: uploads a large body to a shard in chunks ahead of its write, so that the logged command only names their
+// hashes and no log entry grows with the body. A small body travels inline. Chunks are not sent while the body is still
+// arriving: one that is truncated, too long or overtaken by a purge would have been written for nothing.
 import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/coalescing/segments.ts';
 import { concat } from '../../core/concat.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
@@ -128,7 +127,7 @@ export async function sendStaged<A extends { readonly type: string }>(
   return { type: 'failed', maybeDone, detail: `shard ${group.shard} does not keep the chunks of the body` };
 }
 
-/** Sends the chunks to the group. null if all are there, else what went wrong. */
+/** Uploads the chunks to the group. Returns null on success, otherwise the failure. */
 export async function stage(
   caller: ShardCaller,
   group: ShardGroup,

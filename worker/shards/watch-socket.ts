@@ -1,4 +1,5 @@
-// Opens the WebSocket over which a replica sends change notifications.
+// Opens the WebSocket from the edge to one shard replica, over which the replica sends the changes that a key-value
+// watch follows.
 import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { ShardCaller } from './shard-call.ts';
 

@@ -1,4 +1,5 @@
-// Decides which requests are logged, and writes them to the console, which `npm start` and the platform's log read.
+// The access log: decides which requests are logged (all, or a sample plus some of the 5xx responses), and writes them
+// to the console, which `npm start` and the platform's log read.
 import { AccessLines, type LoggedFields, type LoggedRequest } from '../../core/access-log/access-line.ts';
 import type { Background } from '../../runtime/waiting.ts';
 

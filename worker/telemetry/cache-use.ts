@@ -1,6 +1,6 @@
-// Counts which URLs and tags clients request from the cache, until the next batch. A request increments the counter of
-// its stored response, which it finds by object identity, not by text; names are computed once for each stored
-// response.
+// Counts requests and hits by URL and by tag, to find the most requested ones (heavy hitters) for the next telemetry
+// batch. It has no effect on caching. A request increments the counter of its stored response, which it finds by object
+// identity, so names are computed only once for each stored response.
 import { redactQueryValues } from '../../core/access-log/access-line.ts';
 import { type TagOptions, tagsOf } from '../../core/cache/purging/response-tags.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';

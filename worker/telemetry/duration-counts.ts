@@ -1,5 +1,5 @@
-// Labeled counters in the isolate's memory, kept until the next batch, each with a sample of durations. A request does
-// as little as possible here: names for the batch are made when it is sent.
+// Labeled counters in the isolate's memory, each with a reservoir sample of durations, which telemetry-recorder.ts
+// takes and resets for each batch. Adding is on every request's path, so it does as little as possible.
 
 type Label = string | number;
 
@@ -45,7 +45,7 @@ export class DurationCounts<Labels extends readonly Label[]> {
     return this.#counts.length === 0;
   }
 
-  /** Time to take the counts, before further ones are merged. */
+  /** True when the counts should be taken, before the limit makes further ones merge. */
   get isHalfFull(): boolean {
     return 2 * this.#counts.length >= (this.#options.countsMax ?? Number.POSITIVE_INFINITY);
   }

@@ -59,7 +59,7 @@ const LEADER_TTL_MS = 2_000;
 const EVERY_MS = 10_000;
 /** After this long without a request the counts are flushed at once. */
 const PAUSE_MS = 1_500;
-/** An isolate with fewer requests to report is quiet. */
+/** An isolate with fewer requests to report uses the schedule's longer interval, `quietMs`. */
 const BUSY_FROM = 20;
 const SEND_TIMEOUT_MS = 5_000;
 const RETRY_BACKOFF: BackoffRange = { minMs: 250, maxMs: 4_000 };
@@ -163,7 +163,7 @@ export class TelemetryRecorder {
     this.#ensureLeader(executionCtx, endedAt);
   }
 
-  /** Counts a request's use of the cache (`CacheUse.count`). `request` schedules the flush. */
+  /** Counts a request's use of the cache (`CacheUse`). `request` schedules the flush. */
   recordCacheUse(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
     this.#cacheUse.record(user, stored, isHit);
   }

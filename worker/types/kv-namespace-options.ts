@@ -1,10 +1,11 @@
-// The options of Workers KV. The package's declarations name this file, so it imports nothing.
+// The option types of the Workers KV compatible binding (kv/bindings/kv-namespace.ts). The package's published
+// declarations refer to this file, so it imports nothing.
 
 export type ValueType = 'text' | 'json' | 'arrayBuffer' | 'stream';
 
 export interface GetOptions {
   readonly type?: ValueType;
-  /** Reads may be as old as `staleness.boundMs`. */
+  /** If set, the read may be stale by up to `staleness.boundMs`. */
   readonly cacheTtl?: number;
 }
 

@@ -1,5 +1,5 @@
-// The user's own functions for aggregates, as Workers that use this one as a library write them. These types are part of
-// the package.
+// The public types for Workers that use Roundel as a library: its options, and reducers, which are the user's own map
+// and merge functions for key-value aggregates. `addReducers` validates and registers them.
 import { REDUCERS } from '../../core/sharding/reducers.ts';
 
 /** A key-value entry as a reducer gets it. */

@@ -1,5 +1,6 @@
-// Identifies the variant that a coalesced request waits for. Requests that would get the same reply from the shard may
-// wait without calling it. Others must call it, since a stored variant may serve them at once.
+// Identifies the response variant (by route, cache key parts and Vary) that a coalesced request waits for. A request
+// for the same variant may wait too, without calling the shard that stores the URL. Others must call it, since a stored
+// variant may serve them at once.
 
 import { type SelectingFields, selectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';

@@ -8,10 +8,10 @@ const FETCH_TIMEOUT_MS = 60_000;
 const KEYS_MAX = 1_000;
 
 export class BackgroundFills {
-  /** Until when no other fetch of the key may begin. */
+  /** For each key, the time until which no other fetch may begin. */
   readonly #byKey = new Map<string, number>();
 
-  /** True if the caller should fetch it; call `end` afterwards. O(KEYS_MAX). */
+  /** Claims the key and returns true if the caller should fetch it; call `end` afterwards. O(KEYS_MAX). */
   begin(key: string, nowMs: number): boolean {
     for (const [other, until] of this.#byKey) if (until <= nowMs) this.#byKey.delete(other);
     if (this.#byKey.has(key) || this.#byKey.size >= KEYS_MAX) return false;

@@ -1,7 +1,9 @@
-// Request coalescing while a shard is unreachable: an isolate makes one fetch at a time for a URL and variant.
+// Request coalescing while the shard that stores a URL is unreachable: an isolate makes one origin fetch at a time for
+// a URL and variant.
 //
 // Only the shard knows of purges, but a fetch reflects every purge that was confirmed before it began. So it may serve
-// the requests that had arrived by then, at any consistency level, and bounded reads that arrive within the bound.
+// the requests that had arrived by then, at any consistency level, and bounded-staleness reads that arrive within their
+// bound.
 
 import { matchesSelecting, selectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
@@ -68,7 +70,7 @@ export class BypassFetches {
     return url.fetches.find(({ leader }) => matchesSelecting(variant, leader.fields)) ?? null;
   }
 
-  /** The fetch to wait for, or a new one that the waiter leads. Null: too many are running. */
+  /** Returns the fetch to wait for, or starts a new one that the waiter leads. Returns null if too many are running. */
   join(waiter: Waiter, nowMs: number): BypassFetch | null {
     const running = this.find(waiter, nowMs);
     const url = this.#urls.get(waiter.id) ?? this.#add(waiter.id, nowMs);

@@ -61,7 +61,10 @@ export function waitsForLength(
   return !USED_AS_IT_ARRIVES.test(fieldValue(fields, 'content-type') ?? '');
 }
 
-/** The leader's read of a majority, which decides whether the waiters up to `upTo` may join the local fetch. */
+/**
+ * The leader's linearizable read at the shard, which decides whether the waiters with tickets up to `upTo` may join the
+ * local fetch.
+ */
 export interface ConfirmationRequest {
   readonly localFetch: LocalFetch;
   readonly upTo: number;

@@ -1,6 +1,7 @@
-// Request coalescing within one isolate. A flight is one fetch of a key and the requests that wait for it, each in a
-// role (flight-waiter.ts). Every request polls plain data with its own timers, because awaiting another request's
-// promise would hang if the runtime canceled that request.
+// Request coalescing (single-flight) within one isolate. A flight is one origin fetch of a cache key and the requests
+// that wait for it; one of them, the leader, calls the key's shard for all (flight-waiter.ts). Every request polls
+// plain data with its own timers, because awaiting another request's promise would hang if the runtime canceled that
+// request.
 import type { AwaitedVariant } from './awaited-variant.ts';
 import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 
@@ -12,7 +13,7 @@ export const BUSY_WAITERS = 64;
 const POLLS_PER_SECOND = 15_000;
 const PAUSE_MAX_MS = 1_000;
 const KEYS_MAX = 1_000;
-/** Longer than any request waits. */
+/** A flight without a running local fetch expires after this time, which is longer than any request waits. */
 const FLIGHT_TTL_MS = 30_000;
 
 /**

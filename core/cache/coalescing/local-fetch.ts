@@ -6,7 +6,7 @@ import type { SharedBody } from './shared-body.ts';
 
 /** Equals the time after which a lease expires without a heartbeat. A running fetch sends heartbeats more often. */
 const HEARTBEAT_TIMEOUT_MS = 4_000;
-/** The longest time from the last byte until the fill reports that it has finished. */
+/** The longest time from the last byte until the write to the cache (the fill) reports that it has finished. */
 const FILL_TIMEOUT_MS = 10_000;
 
 /** The response as it will be stored. */
@@ -16,7 +16,7 @@ export interface SharedResponse {
 }
 
 export class LocalFetch {
-  /** Id of the lease for this fetch. */
+  /** The id of the lease by which the shard allowed this fetch. */
   readonly fetchId: string;
   #isOver = false;
   #response: SharedResponse | null = null;

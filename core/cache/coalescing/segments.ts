@@ -1,4 +1,5 @@
-// A body as a list of buffers, so that it can be extended, sliced and concatenated without copying all of it.
+// Represents a response body as a list of buffers, so that a body shared by coalesced requests can be extended and
+// sliced without copying all of it. Also frees buffers and computes checksums.
 
 export type Segments = readonly Uint8Array[];
 

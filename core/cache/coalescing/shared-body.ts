@@ -33,7 +33,7 @@ export const FETCH_LOST_MS = 5_000;
 const LOST_GRACE_MS = 1_000;
 /** Readers send a heartbeat every five seconds, even if their clients read nothing. */
 const READER_LOST_MS = 15_000;
-/** How long in all a reader without another copy may keep faster ones waiting. */
+/** How long in all a reader that found no other source may keep faster ones waiting. */
 const HOLD_UP_MS_MAX = 10_000;
 
 export interface Reader {
@@ -58,7 +58,7 @@ export class SharedBody {
   readonly #bytesMax: number;
   readonly #memory: Reservation | null;
   readonly #readers = new Set<Reader>();
-  /** They cover the positions from `#from` to `#capacity`. */
+  /** The buffers, which cover the positions from `#from` to `#capacity`. */
   readonly #segments: Uint8Array[] = [];
   #from = 0;
   #received = 0;
@@ -69,7 +69,10 @@ export class SharedBody {
   #beginning: Uint8Array | null = null;
   #fetcher = 0;
   #end: 'open' | 'whole' | 'cut' = 'open';
-  /** `passing`: too large for the cache or the budget, or taken over. `closed`: the cache is done with it. */
+  /**
+   * `kept`: buffered in full for the cache. `passing`: only streamed through, because it is too large for the cache or
+   * the budget, or was taken over. `closed`: the cache is done with it.
+   */
   #state: 'kept' | 'passing' | 'closed' = 'kept';
   /** The fastest reader's position at the last call of `applyBackpressure`. */
   #fastest = 0;
@@ -103,7 +106,10 @@ export class SharedBody {
     return this.#end;
   }
 
-  /** If false, it is held only for its current readers, and no other may enter. */
+  /**
+   * True while the body is buffered in full for the cache. Otherwise it is held only for its current readers, and no
+   * other may enter.
+   */
   get isKept(): boolean {
     return this.#state === 'kept';
   }
@@ -202,7 +208,7 @@ export class SharedBody {
     return false;
   }
 
-  /** The reader starts with the first byte. */
+  /** Registers a reader, which starts at the first byte. */
   enter(nowMs: number): Reader {
     const reader: Reader = { at: 0, seenAt: nowMs, strikes: 0, tried: null, heldUpMs: 0 };
     this.#enteredAt = nowMs;

@@ -1,6 +1,7 @@
-// Queues of numbered slots; each slot is in at most one queue. Every operation is O(1) and allocates nothing. Typed
-// arrays are compact and need no work from the garbage collector. (With a `Map` as the queue, finding the first key
-// takes 2.5–6 µs among 10–25 thousand, because it steps over deleted entries.)
+// Doubly linked FIFO queues for eviction policies. Their items are slots (the numbers of cache entries), and each slot
+// is in at most one queue. Every operation is O(1) and allocates nothing. Typed arrays are compact and need no work
+// from the garbage collector. (With a `Map` as the queue, finding the first key takes 2.5–6 µs among 10–25 thousand,
+// because it steps over deleted entries.)
 
 export const NONE = -1;
 

@@ -1,5 +1,6 @@
-// A tournament tree, which finds the minimum of a fixed number of values. A match is replayed only if one of its
-// players has changed. Reading the winner takes one step; an update takes log2 of the number of leaves, here seven.
+// A tournament tree, which finds the minimum of a fixed number of values. The eviction policy uses it to find the queue
+// whose first entry is worth least. A match is replayed only if one of its players has changed. Reading the winner
+// takes one step; an update takes log2 of the number of leaves, here seven.
 
 export class Tournament {
   readonly #values: Float64Array;

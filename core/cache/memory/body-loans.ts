@@ -1,6 +1,6 @@
-// Counts large bodies in the memory budget while clients download them from memory. A slow client keeps a body alive
-// after the memory tier has dropped it, so the tier's limit does not bound them. Each body counts once, however many
-// clients read it.
+// Counts large cached bodies against the isolate's memory budget while clients download them; each download holds a
+// "loan". A slow client keeps a body alive after the in-memory cache has evicted it, so that cache's limit does not
+// bound them. Each body counts once, however many clients read it.
 import { BUFFER_BYTES_MAX, type MemoryBudget, type Reservation } from '../../memory-budget.ts';
 
 /** One client's share. Like a reservation, it expires unless it is renewed. */
@@ -11,7 +11,7 @@ interface Lent {
   readers: number;
 }
 
-/** A class: a getter in an object literal would keep the body until a full garbage collection. */
+/** This is a class because a getter in an object literal would keep the body until a full garbage collection. */
 class Share implements Loan {
   readonly renew: () => void;
   readonly release: () => void;
@@ -28,9 +28,12 @@ class Share implements Loan {
   }
 }
 
-/** A shard can send these bodies too, so they leave the other half to fetches, which have no such choice. */
+/** Loans may use half of the budget. A shard can send these bodies too, whereas origin fetches have no alternative. */
 const RESERVED_BYTES_MAX = BUFFER_BYTES_MAX / 2;
-/** So slow downloads of the largest bodies do not send all others to the shards. */
+/**
+ * Chunked downloads must leave this much free, so that slow downloads of the largest bodies do not send all other
+ * requests to the shards.
+ */
 const NOT_FOR_CHUNKS_BYTES = RESERVED_BYTES_MAX / 3;
 
 export class BodyLoans {
@@ -55,7 +58,7 @@ export class BodyLoans {
     return this.#lent.has(body) || this.#hasCapacity(body.byteLength);
   }
 
-  /** Null if the budget is full. Release it once. */
+  /** Starts a loan, which must be released exactly once. Returns null if the budget is full. */
   lend(body: Uint8Array): Loan | null {
     const known = this.#lent.get(body);
     const memory = known?.memory ?? this.#budget.reserve(body.byteLength);

@@ -1,5 +1,5 @@
-// Describes a stored body by the hashes of its chunks, as in a shard's row. It is content-addressed, so it never
-// changes.
+// Describes a large cached body by the hashes of its chunks, as the shard stores it, without holding the bytes. It is
+// content-addressed, so it never changes.
 
 export interface ChunkedBody {
   readonly type: 'chunks';

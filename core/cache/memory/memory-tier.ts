@@ -27,7 +27,10 @@ export interface MemoryLookupRequest {
   readonly method: string;
   /** The headers as the origin gets them; created at the first call. */
   fields(): Fields;
-  /** The same without those that `isForwardingHeader` names (core/http/forwarding/forward-fields). */
+  /**
+   * The same headers without the forwarding headers that `isForwardingHeader` names
+   * (core/http/forwarding/forward-fields).
+   */
   readonly ownFields: Fields;
   readonly keyParts: SelectingFields;
   /** The fallback pool that the request would be sent to now, if any. */
@@ -51,7 +54,7 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   /** When a request last went to the shard for a stale response. */
   readonly #staleLookupAt = new Map<string, number>();
 
-  /** 0 = keep nothing. */
+  /** With a `bytesMax` of 0, nothing is cached. */
   constructor(bytesMax: number) {
     super(bytesMax, { isSame: (one, other) => isSameVariant(one.stored, other.stored), bytesOf });
   }
@@ -65,8 +68,9 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   }
 
   /**
-   * A response within `stale-while-revalidate`, if another request has lately gone to the shard for it. If none has,
-   * this one is expected to. Only requests that could refresh the response take turns.
+   * Returns a response within `stale-while-revalidate` if another request has called the shard for it in the last
+   * second. Otherwise returns null, and records that this request calls the shard, provided that it could refresh the
+   * response.
    */
   findStale(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
     const found = this.#choose(key, request, nowMs, policy, true);

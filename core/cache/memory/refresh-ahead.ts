@@ -1,6 +1,7 @@
-// Decides when a memory hit also calls its shard in the background, so that later hits need not wait. Any reply from a
-// replica group renews all cached copies from it. The more hits an isolate has, the later it can afford to call; a
-// quiet one never does.
+// Refresh-ahead for an isolate's in-memory cache: decides when a hit also calls its shard in the background, so that
+// later hits need not wait. Cached copies are usable only for the staleness bound, and any reply from the shard's
+// replica group revalidates all copies from it. The more hits an isolate has, the later it can afford to call; a quiet
+// one never does.
 
 /** An isolate with fewer hits since the group's last reply is quiet. */
 const HITS_MIN = 6;

@@ -26,7 +26,10 @@ export interface ValidityExtension {
   staleUntil?: number | undefined;
   /** The replica group whose replies renew this one. */
   readonly groupId?: string | undefined;
-  /** The purge marks that the reply depends on (`marksOfCopy`). Without them, every purge of a scope invalidates it. */
+  /**
+   * Hashes of the purge scopes that cover the reply (`marksOfCopy`). Without them, every purge of a scope invalidates
+   * it.
+   */
   readonly marks?: readonly number[] | undefined;
 }
 
@@ -58,7 +61,7 @@ export class ReplyCache<H extends CachedReply> {
   #invalidatedAt = Number.NEGATIVE_INFINITY;
   #limitBytes = Number.POSITIVE_INFINITY;
 
-  /** 0 = keep nothing. */
+  /** With a `bytesMax` of 0, nothing is cached. */
   constructor(bytesMax: number, kind: ReplyKind<H>) {
     this.bytesMax = bytesMax;
     this.#kind = kind;

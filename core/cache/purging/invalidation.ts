@@ -1,4 +1,5 @@
-// What a successful unsafe request invalidates (RFC 9111 §4.4).
+// Finds the URLs whose cached responses must be purged after a successful unsafe request, such as a POST, PUT or DELETE
+// (RFC 9111 §4.4).
 import { type Fields, fieldLines } from '../../http/fields.ts';
 import { isSafe } from '../../http/methods.ts';
 import { resolveReference } from '../../http/url/resolve-reference.ts';

@@ -1,6 +1,6 @@
-// Marks are tags that the edge adds to a stored response, so that purges can select what the origin's tags cannot: a
-// tag in any case, a path with any query, and the responses of one route. They begin with a comma, so no origin's tag
-// equals one, and no caller of the API can name one.
+// Computes the tags under which a response is stored: the origin's tags plus internal ones, called marks. Marks let a
+// purge select what the origin's tags cannot: a tag in any letter case, a path with any query, and the responses of one
+// route. They begin with a comma, so no origin's tag equals one, and no caller of the API can name one.
 import type { Fields } from '../../http/fields.ts';
 import type { Target } from '../../http/url/target.ts';
 import { urlOf } from '../../sharding/entry-key.ts';
@@ -14,17 +14,17 @@ interface MarkedRoute {
 /** Keeps a fill within the size of a log item, and is enough for any 16 KB of tags that real sites send. */
 const MARKS_LENGTH_MAX = 131_072;
 
-/** On responses whose tag is not in lower case. */
+/** The mark of responses with a tag that is not in lower case. */
 export function anyCaseMark(tag: string): string {
   return `,case ${tag.toLowerCase()}`;
 }
 
-/** On responses whose key has a query. `url` is in its usual spelling; its scheme and query do not count. */
+/** The mark of responses whose key has a query. `url` is in its usual spelling; its scheme and query do not count. */
 export function anyQueryMark(url: string): string {
   return `,path ${url.slice(url.indexOf('//') + 2).split('?', 1)[0]}`;
 }
 
-/** On responses of a route with `purgeAllow`: one without a tag, and one for each tag. */
+/** The mark of responses of a route with `purgeAllow`: one without a tag, and one for each tag. */
 export function routeMark({ id }: Pick<MarkedRoute, 'id'>, tag = ''): string {
   return `,route ${id} ${tag}`;
 }

@@ -116,7 +116,7 @@ export function canServe(stored: StoredResponse, request: CacheableRequest, nowM
   );
 }
 
-/** RFC 9110 §13.2.2 step 5. Null: send everything. */
+/** RFC 9110 §13.2.2 step 5. Returns null if the full body should be sent. */
 function rangeResponse(
   stored: StoredResponse,
   request: CacheableRequest,

@@ -1,4 +1,5 @@
-// Applies the response to a HEAD request to the stored response to a GET (RFC 9111 §4.3.5).
+// Decides whether the origin's response to a HEAD request freshens the cached response to a GET, makes it stale, or
+// leaves it alone (RFC 9111 §4.3.5).
 
 import { varyNames } from '../../http/caching/vary.ts';
 import { type Fields, fieldLines } from '../../http/fields.ts';

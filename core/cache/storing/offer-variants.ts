@@ -67,7 +67,7 @@ export function fieldsToOffer(requestFields: Fields, tags: readonly string[]): F
   return [...others, ['if-none-match', [...clientTags, ...tags].join(', ')]];
 }
 
-/** The tag that a 304 names, if it was offered. Null: the 304 is about something else. */
+/** Returns the tag that a 304 names if it was offered, and null if the 304 is about something else. */
 export function offeredTag(notModified: Fields, offered: readonly string[]): string | null {
   const tag = entityTagOf(notModified);
   const line = fieldLines(notModified, 'etag')[0] ?? '';

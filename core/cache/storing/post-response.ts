@@ -1,10 +1,10 @@
-// Stores the response to a POST if it shows the new content of its URL (RFC 9110 §9.3.3): "only cacheable when they
-// include explicit freshness information … and a Content-Location header field that has the same value as the POST's
-// target URI". Then it "can be reused to satisfy a later GET or HEAD request", never a POST.
+// Decides whether the response to a POST may be stored as the new content of its URL (RFC 9110 §9.3.3): "only cacheable
+// when they include explicit freshness information … and a Content-Location header field that has the same value as the
+// POST's target URI". Then it "can be reused to satisfy a later GET or HEAD request", never a POST.
 //
-// The fill token is from before the POST, since the responses to two POSTs may arrive in another order than they took
-// effect. One command purges the URL and stores the response, so it can be stored only if its body arrived together
-// with its headers: a purge must not wait for a body.
+// The caller gets its fill token (the permission to store) before the POST, since the responses to two POSTs may arrive
+// in another order than they took effect. One command purges the URL and stores the response, so it can be stored only
+// if its body arrived together with its headers: a purge must not wait for a body.
 import { fieldLines } from '../../http/fields.ts';
 import { resolveReference } from '../../http/url/resolve-reference.ts';
 import { parseTarget, type Target } from '../../http/url/target.ts';
@@ -14,7 +14,10 @@ import { decideStorable, type Exchange, type Storable } from './storable.ts';
 /** These describe the POST's own body, not the response to a GET. */
 const POST_BODY_FIELDS = new Set(['content-length', 'content-type', 'content-encoding', 'range']);
 
-/** Stored under the key of the target. `request.fields` as the origin got them. O(fields). */
+/**
+ * A storable response goes under the key of `target`. `request.fields` are the headers as the origin got them.
+ * O(fields).
+ */
 export function decidePostStorable(exchange: Exchange, target: Target, policy: CachePolicy): Storable {
   const { request, response, receivedAt } = exchange;
   const isSuccess = response.status >= 200 && response.status <= 299;

@@ -1,6 +1,6 @@
-// Decides what the origin's response to a revalidation means for the stored response, if it is not a 304 that confirms it.
-// The stored response must not outlive its successor: stale-while-revalidate and stale-if-error would keep a deleted or
-// protected page public.
+// Decides whether a new response from the origin (other than a confirming 304) replaces the cached response, requires
+// its removal, or does not affect it. The cached response must not outlive its successor: stale-while-revalidate and
+// stale-if-error would keep a deleted or protected page public.
 import { limitedTo, namesDirective } from '../../http/caching/cache-control.ts';
 import { responseControl } from '../../http/caching/targeted-control.ts';
 import { isSameSelection, matchesSelecting } from '../../http/caching/vary.ts';

@@ -1,10 +1,11 @@
-// The limit on a request's body: that of its route, or a smaller one that another spelling of its URL would get.
+// Computes the maximum body size of a request: that of its route, or a smaller one of a route that another spelling of
+// its URL would match. This keeps clients from bypassing a limit by respelling the URL.
 import { announcesBody } from '../../http/request-limits.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileGuards, type FindGuards } from './route-guards.ts';
 import type { RouteMatcher } from './route-matcher.ts';
 
-/** In bytes; null if there is none. */
+/** Returns the limit in bytes, or null if there is none. */
 export type BodyLimit = (...request: Parameters<FindGuards>) => number | null;
 
 /** A route that responds by itself reads no body. */

@@ -1,5 +1,5 @@
-// Conditions of a route on the client's scheme and address, headers, cookies and query parameters, compiled once for
-// each configuration.
+// Compiles the conditions in a route's `match` (client scheme and address, headers, cookies and query parameters) into
+// one function, once for each configuration. Hosts, paths and methods are matched in route-matcher.ts.
 import { compileGlob, type Glob } from '../../glob.ts';
 import type { Fields } from '../../http/fields.ts';
 import { type Requester, visitorOf } from '../../http/forwarding/visitor.ts';
@@ -29,7 +29,7 @@ interface Condition {
   valuesOf(received: Fields, query: string): readonly string[];
 }
 
-/** Null if the route has none. */
+/** Returns null if the route has no conditions. */
 export function compileConditions(route: Route): Conditions | null {
   const onVisitor = compileVisitor(route);
   const onValues = compileValues(route.match);
@@ -85,7 +85,7 @@ function condition(
   };
 }
 
-/** A secret is no pattern. One that is unusable matches nothing, not even an empty value. */
+/** A secret is compared literally, not as a pattern. An unusable secret matches nothing, not even an empty value. */
 function compileValue(expected: TextOrSecret): Condition['matches'] {
   if (typeof expected === 'string') return compileGlob(expected);
   return (value, env = {}) => {
@@ -94,7 +94,7 @@ function compileValue(expected: TextOrSecret): Condition['matches'] {
   };
 }
 
-/** Each line by itself, and the lines of one name joined. */
+/** Returns the value of each matching header line, and also the joined value of lines with the same name. */
 function headerValues(received: Fields, isNamed: Glob): readonly string[] {
   const lines = received.filter(([name]) => isNamed(name));
   const values = lines.map(([, value]) => value);

@@ -78,11 +78,13 @@ export function corsDecisionOf(
 ): CorsDecision | null {
   if (route.cors === undefined) return null;
   const announced = parsePreflight(method, received);
-  // The request that this preflight announces would take another route, which shares nothing.
+  // Deny cross-origin access if the guards (other routes whose rules apply) are unknown, or if the announced request
+  // would take a route without `cors`.
   if (guards === null || (announced !== null && preflight === null)) {
     return evaluateCors([route.cors, undefined], received, announced);
   }
-  // The origin may respond with the content of a guard route.
+  // The origin may respond with the content of a guard (a route that another spelling of the URL matches), so its CORS
+  // settings apply too.
   const ofGuards = guards.filter(({ isSkipped }) => !isSkipped).map(({ cors }) => cors);
   return evaluateCors([route.cors, ...ofGuards], received, announced);
 }

@@ -1,6 +1,7 @@
-// Finds the guards of a request: routes with access rules that it does not take, but would take if its URL were spelt
-// as an origin may read it. The request keeps its route and its bytes, and must pass the rules of its guards as well.
-// Sending it to another route instead would be wrong for every origin that reads the URL literally.
+// Prevents bypassing access rules by respelling a URL (case, escapes, slashes). It finds a request's guards: routes
+// with access rules that the request does not match, but would match as an origin may interpret its URL. The request
+// keeps its route and its bytes, since rerouting would be wrong for origins that read URLs literally, but must pass the
+// rules of its guards as well.
 import { anyGlob, type Glob } from '../../glob.ts';
 import type { Requester } from '../../http/forwarding/visitor.ts';
 import {

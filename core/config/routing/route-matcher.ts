@@ -1,5 +1,6 @@
-// The compiled `match` of one route. Patterns know only "*" (any characters) and are matched by searching for their
-// literal pieces in order, so no pattern can make matching slow, as a backtracking regular expression could.
+// Compiles the `match` of one route into predicates for the route table. The only wildcard is "*" (any characters), and
+// patterns are matched by searching for their literal pieces in order, so no pattern can make matching slow, as a
+// backtracking regular expression could.
 import { anyGlob, compileGlob, type Glob, wildcardMatches } from '../../glob.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import { canonicalHost, type Target } from '../../http/url/target.ts';

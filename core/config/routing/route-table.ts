@@ -42,7 +42,7 @@ export interface Routed {
   readonly target: Target;
   /** Other routes whose access rules the request must pass (route-guards.ts). Null: they cannot be determined. */
   readonly guards: readonly Guard[] | null;
-  /** Null: no limit. */
+  /** Maximum size of the request body; null if there is no limit. */
   readonly bodyBytesMax: number | null;
 }
 
@@ -114,7 +114,7 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
         const spellingGuards = skipped && found ? without(found, skipped) : found;
         const guards = skipped && spellingGuards ? [...skipped, ...spellingGuards] : spellingGuards;
         const bodyBytesMax = bodyLimitOf?.(matcher, seen, method, target, requester) ?? null;
-        // The cache settings of this route were not meant for a guard's pages.
+        // `mayBeMisread` is set because the cache settings of this route were not meant for a guard's pages.
         return {
           route,
           guards,

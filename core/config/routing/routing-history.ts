@@ -1,5 +1,6 @@
-// Finds out from the history of the configuration since when each route's URLs have been fetched only by that route and its
-// pools. A legacy response from after that time is the route's own (core/cache/legacy-responses.ts).
+// Computes from the configuration history since when each route's URLs have been fetched only by that route and its
+// pools. A legacy response (one cached by an older release, core/cache/legacy-responses.ts) that was stored after that
+// time is known to belong to the route.
 import type { ConfigDocument } from '../schema/schema.ts';
 
 interface ConfigVersion {

@@ -1,5 +1,6 @@
-// The rules of a route in the order in which they apply. The edge works through this list; docs/site-rules.md and
-// `explain` show the same one.
+// The order in which a route's rules (IP lists, CORS, rate limit, basic auth, fixed response) apply to a request. The
+// edge works through this list; docs/site-rules.md and `explain` show the same one. A guard is another route whose
+// rules the request must also pass (route-guards.ts).
 import type { Route } from '../schema/schema.ts';
 
 export const SITE_RULES = [
@@ -13,8 +14,9 @@ export const SITE_RULES = [
 export type SiteRule = (typeof SITE_RULES)[number]['rule'];
 
 /**
- * The rules of `route` that apply to a request, in order. The `cors` of a guard is part of the CORS decision of the
- * route that is taken. A preflight has no password, and its 429 would hide that of the request from scripts.
+ * Returns the rules of `route` that apply to a request, in order. The `cors` of a guard is part of the CORS decision of
+ * the route that is taken. A preflight skips basic auth, since it has no password, and the rate limit, since its 429
+ * would hide the real request's 429 from scripts.
  */
 export function rulesOf(route: Route, isGuard: boolean, isPreflight: boolean): readonly SiteRule[] {
   return SITE_RULES.filter(

@@ -57,7 +57,7 @@ interface ConfigWithAffinity {
   readonly pools: Readonly<Record<string, { readonly affinity: z.output<typeof affinitySchema> }>>;
 }
 
-/** Pools whose affinity needs a secret that this edge does not have. */
+/** Returns an error for each pool with cookie affinity. Call it only if the signing secret is not set. */
 export function unsignedAffinities({ pools }: ConfigWithAffinity): FieldError[] {
   return Object.entries(pools)
     .filter(([, { affinity }]) => affinity.type === 'cookie')

@@ -1,4 +1,4 @@
-// Scheduled backups: how often, and how many are kept.
+// The schema of the configuration's `backup` section: how often scheduled backups run, and how many are kept.
 import * as z from 'zod';
 
 export const backupSchema = z

@@ -1,7 +1,7 @@
-// Text fields of the schema with a rule from field-rules.ts.
+// Builds zod string schemas that are validated by a function, such as those in field-rules.ts.
 import * as z from 'zod';
 
-/** A string for which `problemOf` returns null. Otherwise it returns what is wrong. */
+/** `problemOf` returns the error message for a string, or null if the string is valid. */
 export function checkedString(problemOf: (text: string) => string | null, description: string) {
   return z
     .string()

@@ -56,7 +56,10 @@ export const corsSchema = z
       "and basic auth, and replaces the origin's `Access-Control-*` headers in all responses.",
   );
 
-/** `path` leads to `cors`. Any page can send `Origin: null`, from a sandboxed frame. */
+/**
+ * Rejects the origins "*" and "null" together with `credentials`: any page can send `Origin: null`, from a sandboxed
+ * frame. `path` leads to `cors`.
+ */
 export function checkCors(cors: unknown, path: Path, refuse: ReportIssue): void {
   const origins = getOwn(cors, 'origins');
   if (getOwn(cors, 'credentials') !== true || !Array.isArray(origins)) return;

@@ -1,4 +1,4 @@
-// A mistake in one field of a document: the path of the field, and what is wrong.
+// A validation error in one field of a document, and conversion of field paths to and from text.
 
 export interface FieldError {
   /** `pools.web.backends[1].weight`; empty for the document itself. */

@@ -1,4 +1,5 @@
-// Rules for single text fields of the configuration. Each returns what is wrong with the text, or null.
+// Validators for single string fields of the configuration, used by the schemas through `checkedString`. Each
+// `…Problem` function returns an error message, or null if the string is valid.
 import { isToken } from '../../http/field-syntax.ts';
 import { isHopByHop } from '../../http/hop-by-hop.ts';
 import { parseNetwork } from '../../http/ip.ts';

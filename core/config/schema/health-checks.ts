@@ -1,5 +1,5 @@
-// The vantages and checks that `health` defines for a pool. Not in health-schema.ts, so that the callers need not
-// load the schema.
+// Derives from a pool's `health` settings its vantages (the regions from which backends are probed) and the requests
+// that make up one probe. Not in health-schema.ts, so that the callers need not load the schema.
 import type { HealthCheck } from './health-schema.ts';
 
 /** Name of the only vantage if the pool names no regions. */
@@ -16,13 +16,15 @@ export type ProbeCheck = Pick<
   'path' | 'method' | 'headers' | 'timeoutMs' | 'expect' | 'followRedirects'
 >;
 
-/** With the values of its secrets. */
+/** A check with the values of its secrets filled in. */
 export type ResolvedCheck = Omit<ProbeCheck, 'path' | 'headers'> & {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
 };
 
-/** The pool's own check first, then its monitors, with fields that they leave out taken from `health`. */
+/**
+ * Returns the pool's main check, then its additional checks (`monitors`), whose missing fields are taken from `health`.
+ */
 export function checksOf(health: HealthCheck): ProbeCheck[] {
   return [
     health,

@@ -1,4 +1,4 @@
-// Names that one part of a configuration uses to refer to another.
+// The schemas of identifiers in the configuration: pool names, backend ids and region names.
 import * as z from 'zod';
 
 export const poolName = z

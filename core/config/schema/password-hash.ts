@@ -1,4 +1,5 @@
-// Passwords of `basicAuth`: salted hashes by PBKDF2 with SHA-256, in the form that passlib writes and reads.
+// Parses and validates the password hashes of a route's `basicAuth`: salted PBKDF2 with SHA-256, in the format of
+// Python's passlib. It does not verify passwords.
 
 export interface PasswordHash {
   readonly iterations: number;
@@ -7,7 +8,7 @@ export interface PasswordHash {
   readonly hash: string;
 }
 
-/** Workers refuse more. */
+/** Cloudflare Workers refuse more PBKDF2 iterations. */
 export const ITERATIONS_MAX = 100_000;
 const ITERATIONS_MIN = 10_000;
 

@@ -1,4 +1,5 @@
-// The schema of load shedding: how backends signal that they are at capacity.
+// The schema of a pool's `refusals`: the responses by which a backend sheds load (rejects a request without processing
+// it), and how the edge then tries other backends.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

@@ -1,6 +1,9 @@
 // The regions that can be requested for Durable Objects, and where Cloudflare really runs them.
 
-/** The first is the default home. Further replicas are placed in this order. */
+/**
+ * The first is the default home region, where the singleton objects are created. Further replicas are placed in this
+ * order.
+ */
 export const REGIONS = [
   'enam',
   'wnam',
@@ -56,7 +59,10 @@ export type Jurisdiction = keyof typeof JURISDICTION_REGIONS;
 export const isJurisdiction = (value: unknown): value is Jurisdiction =>
   typeof value === 'string' && Object.hasOwn(JURISDICTION_REGIONS, value);
 
-/** A region outside the jurisdiction becomes the one that is not the home, so that copies stay away from the home. */
+/**
+ * Maps a region into the jurisdiction. A region outside it becomes the jurisdiction's region that is not the home, so
+ * that replicas stay away from the home.
+ */
 export function regionWithin(jurisdiction: Jurisdiction, home: Region, region: string): Region {
   const regions = JURISDICTION_REGIONS[jurisdiction];
   return regions.find((one) => one === region) ?? regions[regions[0] === home ? 1 : 0];

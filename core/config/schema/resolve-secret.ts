@@ -1,4 +1,5 @@
-// Reads the value of a secret reference from the Worker's bindings. No message here quotes a value.
+// Resolves secret references (`{"secret": "NAME"}`) of the configuration from the Worker's bindings, validates the
+// values, and masks them in text that may quote them. No error message here quotes a value.
 import { isOwnBinding } from '../../origins/binding.ts';
 import { labelOf, type SecretReference, type TextOrSecret } from '../../secret-reference.ts';
 import { formatPath } from './field-error.ts';
@@ -48,7 +49,10 @@ export function resolveSecret(env: object, { secret }: SecretReference, kind: Se
 /** A shorter part of a secret is as likely to be an ordinary word. */
 const QUOTED_CHARACTERS_MIN = 8;
 
-/** Resolves the fields of one request. Use none of them if there is a `problem` afterwards. */
+/**
+ * Resolves the fields of one outgoing request, such as a health check or a webhook. If `problem` is set afterwards,
+ * none of the results may be used.
+ */
 export class SecretResolver {
   /** Names the first field whose secret is unusable, and that secret. */
   problem: string | null = null;

@@ -1,4 +1,5 @@
-// The JSON Schema of a route, and its forms in a document with `routeDefaults`, where either may leave fields to the other.
+// Derives the JSON Schema of a complete route, and relaxed schemas for a route and for `routeDefaults` as users write
+// them, where either may leave fields to the other. Editors use the relaxed ones.
 import * as z from 'zod';
 import { routeSchema } from './route-schema.ts';
 

@@ -1,4 +1,5 @@
-// Which requests a route takes, which pool they go to, and how the edge changes requests and responses.
+// The schema of a route: which requests it matches, which pool they go to, and how the edge changes requests and
+// responses.
 import * as z from 'zod';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
 import { cacheSchema } from './cache-schema.ts';

@@ -1,4 +1,5 @@
-// Fields that take a secret reference in place of their text.
+// The schema of a secret reference (`{"secret": "NAME"}`), and `orSecret` for configuration fields that accept either a
+// string or such a reference.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import { secretNameProblem } from './resolve-secret.ts';

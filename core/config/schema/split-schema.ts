@@ -1,4 +1,5 @@
-// How a route divides its traffic between pools.
+// The schema and validation of a route's `split`, which divides its traffic between pools by weight, as for canary
+// releases.
 import * as z from 'zod';
 import { getOwn, isJsonObject } from './json.ts';
 import { poolName } from './names.ts';

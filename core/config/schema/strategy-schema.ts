@@ -1,4 +1,4 @@
-// How a pool distributes its requests: the strategy, and slow start.
+// The schema and validation of a pool's load-balancing strategy and slow start.
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';

@@ -1,5 +1,6 @@
-// Rules between the fields about attempts, such as "no attempt is longer than the whole request". They read the raw
-// document, as cross-field.ts does. A default that does not fit the values given is adjusted to them.
+// Validates a pool's timeouts, retries and hedging against each other, such as "no attempt is longer than the whole
+// request", and adjusts defaults that conflict with the values given. The checks read the raw document, as
+// cross-field.ts does.
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
 import { getOwn } from '../schema/json.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';
@@ -40,7 +41,7 @@ export function fillAttemptDefaults(pool: Pool, given: unknown): Pool {
   };
 }
 
-/** A raised limit on the wait for a response raises the defaults that would end the wait first. */
+/** A raised timeout also raises the default timeouts that would otherwise expire first. */
 function adjustTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeouts'] {
   type Name = keyof typeof TIMEOUTS_DEFAULT;
   const givenMs = (name: Name) => (getOwn(given, name) === undefined ? undefined : timeouts[name]);

@@ -1,8 +1,8 @@
-// The size limit of a configuration document.
+// Rejects a configuration document that is too large to store.
 import { utf8Bytes } from '../../entry-rules.ts';
 import type { FieldError } from '../schema/field-error.ts';
 
-/** As JSON text. It must fit into a row (2 MB). */
+/** Measured as JSON text. The document must fit into one SQLite row (2 MB). */
 export const DOCUMENT_BYTES_MAX = 1_048_576;
 
 export function sizeErrors(document: unknown): FieldError[] {

@@ -27,7 +27,7 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
   if (wantsAttempts && !hedge.enabled && retry.on.length + retry.statuses.length === 0) {
     warnNoEffect(['retry', 'attemptsMax'], '`on` and `statuses` are empty');
   }
-  // The step to a fallback pool needs no budget.
+  // Failing over to a fallback pool does not use the retry budget.
   const needsBudget = hedge.enabled || (hasConditions && pool.fallbackPool === undefined);
   if (needsBudget && retryBudget.ratio === 0 && retryBudget.min === 0) {
     warn([...path, 'retryBudget'], 'allows no retries or hedges: `ratio` and `min` are 0');

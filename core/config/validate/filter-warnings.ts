@@ -1,4 +1,5 @@
-// Warns about filters of cookies and parameters that contradict each other, or the cache key.
+// Warns about a route's request filters (`removeCookies`, `keepCookies`, `removeQuery`) that contradict each other or
+// the cache key, and about a body limit of 0.
 import { isListed, isPattern } from '../../glob.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';

@@ -1,5 +1,5 @@
-// Rules between the fields of `health`: intervals and time limits that fit together, and checks that some response
-// can pass. They read the raw document, as cross-field.ts does.
+// Validates the fields of a pool's `health` (active health checks) against each other: timeouts must fit the interval,
+// and some response must be able to pass each check. The checks read the raw document, as cross-field.ts does.
 import { INTERVAL_MS_DEFAULT } from '../schema/health-schema.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
 import { type Path, type ReportIssue, refuseRepeatedHeaders } from '../schema/refuse.ts';

@@ -1,5 +1,5 @@
-// Warns about regions that the deployment's jurisdiction excludes. An export may come from a deployment without one, so
-// this is no reason to refuse a configuration.
+// Warns about configured regions outside the deployment's jurisdiction (ROUNDEL_JURISDICTION, Cloudflare's data
+// residency restriction). It is not an error, because a restored export may come from a deployment without one.
 
 import { VANTAGE_DEFAULT } from '../schema/health-checks.ts';
 import type { ReportIssue } from '../schema/refuse.ts';

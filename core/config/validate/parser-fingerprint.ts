@@ -1,7 +1,7 @@
-// The mark is a fingerprint of the parser, which shows whether a configuration that was parsed earlier would be parsed
-// the same by this code. It is the result of parsing one document that uses every part of the schema, so it changes
-// with every new field or default. The document has conflicting values, so it also changes with the rules that adjust
-// defaults.
+// Computes a fingerprint of the configuration parser, which shows whether a stored, already parsed configuration would
+// be parsed the same by this code. It is the result of parsing one document that uses every part of the schema, so it
+// changes with every new field or default. The document has conflicting values, so it also changes with the rules that
+// adjust defaults.
 import { parseConfig } from './parse-config.ts';
 
 const backends = [{ id: 'a', url: 'http://a.test', binding: 'A' }];

@@ -1,4 +1,5 @@
-// Warns about `cache.purgeAllow` that admits everybody, or that is missing on a route of the same site.
+// Warns if a route's `cache.purgeAllow` (the IP addresses that may purge without a token) admits everybody, or is
+// missing although another route of the same host has it.
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 

@@ -1,4 +1,5 @@
-// Warns about a redirect that leads back to its own route with a new URL each time, so that it is never skipped.
+// Warns about a redirect that leads back to its own route with a new URL each time. The router skips only redirects to
+// the same URL, so such a route loops.
 import { resolveReference } from '../../http/url/resolve-reference.ts';
 import { parseTarget } from '../../http/url/target.ts';
 import { fillLocation } from '../../site-rules/placeholders.ts';

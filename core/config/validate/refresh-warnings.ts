@@ -1,4 +1,5 @@
-// Warns about timeouts that a background refresh cannot reach on Cloudflare.
+// Warns about pool timeouts that are longer than Cloudflare lets a background revalidation (stale-while-revalidate)
+// run.
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
 

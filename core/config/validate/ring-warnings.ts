@@ -1,4 +1,4 @@
-// Warns if the hash rings of all pools together take much of an isolate's memory.
+// Warns if the consistent-hash rings of all pools together would take too much of an isolate's memory.
 import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';

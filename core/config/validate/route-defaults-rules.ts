@@ -1,4 +1,5 @@
-// Validates `routeDefaults`, and reports what is wrong with an inherited value once, where it was written.
+// Validates `routeDefaults`, the settings that all routes inherit. Errors and warnings about an inherited value are
+// reported once, at the path where it was written, and not for every route.
 import { utf8Bytes } from '../../entry-rules.ts';
 import { pathAsWritten, withRouteDefaults } from '../route-defaults.ts';
 import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
@@ -10,7 +11,10 @@ import { fieldErrorsOf, PLAIN_MESSAGES } from './schema-errors.ts';
 
 /** Every route is validated, stored and compiled with its defaults, so the limit of the document does not bound them. */
 const INHERITED_BYTES_MAX = 4_194_304;
-/** Each route repeats the mistakes of the defaults. Beyond this many, those are reported alone. */
+/**
+ * Each route repeats the errors of the defaults. If that would make more than this many, only the errors of the
+ * defaults are reported.
+ */
 const INHERITED_ERRORS_MAX = 10_000;
 
 /** Mistakes in the defaults themselves, including those that every route overrides. */
@@ -32,7 +36,7 @@ export function checkRouteDefaults(document: unknown): { errors: FieldError[]; c
   return { errors: [{ path: 'routeDefaults', message }, ...errors], canMerge: false };
 }
 
-/** `errors` are about the merged document. */
+/** Maps the paths of `errors` from the merged document to the document as it was written. */
 export function errorsAsWritten(document: unknown, errors: readonly FieldError[]): readonly FieldError[] {
   if (!isJsonObject(getOwn(document, 'routeDefaults'))) return errors;
   return errors.map(({ path, message }) => ({

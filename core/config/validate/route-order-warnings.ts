@@ -22,11 +22,14 @@ interface Matcher {
   readonly paths: readonly Pattern[];
   readonly methods: readonly Pattern[];
   readonly schemes: readonly string[];
-  /** Null: all, also those without a known address. */
+  /** Null if the route matches all clients, including those without a known address. */
   readonly clients: readonly Network[] | null;
   /** Where the route's redirect may lead. It leaves GETs for these URLs to later routes. */
   readonly ownUrls: (Pick<Matcher, 'hosts' | 'paths'> & { readonly schemes: readonly Pattern[] }) | null;
-  /** By kind and name. Null: must be absent. */
+  /**
+   * The expected values of headers, cookies and query parameters, by kind and name. A null value means that it must be
+   * absent.
+   */
   readonly conditions: ReadonlyMap<string, readonly Pattern[] | null>;
   readonly proxies: string;
   /** Names of the route's access rules. */

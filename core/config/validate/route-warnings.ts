@@ -1,4 +1,5 @@
-// Collects the warnings about routes, and has those about how a route forwards requests.
+// Runs all checks that warn about the routes of a configuration. The checks of path rewrites, splits, mirrors and
+// `purgeMethod` are defined here.
 import { compileGlob, isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';

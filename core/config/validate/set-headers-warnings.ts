@@ -1,4 +1,5 @@
-// Warns about values of a route's `setHeaders` that are not filled as their author expects, or replace too much.
+// Warns about values in a route's `setHeaders` whose placeholders would be sent literally, or that replace a header
+// which the author probably meant to add to.
 import { isListed } from '../../glob.ts';
 import { isSecretReference } from '../../secret-reference.ts';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';

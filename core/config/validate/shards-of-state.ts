@@ -1,5 +1,6 @@
-// Derives the shard layout that a document requests. An omitted field keeps the value that the deployment's state has,
-// so a document stays acceptable when the defaults for new deployments change.
+// Derives the shard layout (counts, replicas and regions) that a configuration document requests. An omitted field
+// keeps the value in the deployment's stored data (its "state"), so a document stays acceptable when the defaults for
+// new deployments change.
 import { jsonEquals } from '../schema/json.ts';
 import { defaultRegions, REGIONS, type Region } from '../schema/regions.ts';
 import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';

@@ -1,4 +1,4 @@
-// The age that a response had on arrival (RFC 9111 §4.2.3). Every later age follows from it.
+// Computes the age that a response had when it reached the cache (RFC 9111 §4.2.3). Every later age follows from it.
 
 import { type Fields, fieldValue } from '../fields.ts';
 import { DELTA_SECONDS_MAX } from './cache-control.ts';

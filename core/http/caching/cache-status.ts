@@ -1,4 +1,5 @@
-// Cache-Status (RFC 9211): the edge's own member, appended after those of caches nearer to the origin.
+// Writes the Cache-Status response header (RFC 9211), which tells clients whether the request was a hit or why it was
+// forwarded. The edge's entry is appended after those of caches nearer to the origin.
 import { isValidTokenStr, serializeInteger, serializeString } from 'structured-headers';
 import type { Fields } from '../fields.ts';
 

@@ -1,4 +1,5 @@
-// Entity tags and their two comparisons (RFC 9110 §8.8.3).
+// Parses entity tags (ETag, If-None-Match) and compares them strongly or weakly (RFC 9110 §8.8.3), for conditional
+// requests.
 
 export interface EntityTag {
   readonly weak: boolean;

@@ -1,4 +1,5 @@
-// Keeps a response that is meant for one client out of the shared caches on its way (RFC 9111 §7.3).
+// Rewrites the caching headers of a response that is meant for one client, so that shared caches between the edge and
+// the client do not store it (RFC 9111 §7.3).
 
 /** The part of the runtime's `Headers` that is used. */
 export interface EditableHeaders {

@@ -1,6 +1,6 @@
-// Targeted Cache-Control headers (RFC 9213): directives for certain caches only, in the form of a structured
-// Dictionary. The first of the list that is present and well-formed applies; Cache-Control and Expires are then
-// ignored.
+// Selects the caching directives that apply to a response. Targeted headers such as CDN-Cache-Control (RFC 9213)
+// address certain caches only. The first of the route's list that is present and well-formed applies, and Cache-Control
+// and Expires are then ignored; otherwise Cache-Control applies.
 import { parseDictionary } from 'structured-headers';
 import { compileGlob, isPattern } from '../../glob.ts';
 import { splitOutsideQuotes } from '../field-syntax.ts';

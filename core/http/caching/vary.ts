@@ -1,4 +1,5 @@
-// Vary (RFC 9110 §12.5.5), and the request values by which it distinguishes variants (RFC 9111 §4.1).
+// Parses Vary (RFC 9110 §12.5.5), and normalizes and compares the request headers that it names ("selecting" headers),
+// by which the cache distinguishes the variants of a URL (RFC 9111 §4.1).
 import { isToken, listMembers, splitOutsideQuotes } from '../field-syntax.ts';
 import { type Fields, fieldLines, linesByName } from '../fields.ts';
 

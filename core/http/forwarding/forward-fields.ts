@@ -1,5 +1,6 @@
-// Which headers are forwarded to an origin, and which are returned to a client: the duties of an intermediary (RFC
-// 9110 §7.6) and the route's changes to requests.
+// Builds the request headers that are forwarded to an origin, and the response headers that are returned to a client,
+// following the duties of a proxy (RFC 9110 §7.6) and the route's changes to requests. A "claim" is a header such as
+// X-Forwarded-For, which is passed on only from a trusted sender (forwarded.ts).
 import { type Glob, isPattern } from '../../glob.ts';
 import type { Fields } from '../fields.ts';
 import { withoutHopByHop } from '../hop-by-hop.ts';
@@ -61,8 +62,8 @@ export function fieldsToOrigin(
 }
 
 /**
- * The client's own part of those headers, created without determining who the client is, which is expensive. For
- * every name that is neither `isForwardingHeader` nor another spelling of a keyed header, the lines are the same as above. O(n).
+ * A cheaper `fieldsToOrigin` that does not determine who the client is. For every name that is neither
+ * `isForwardingHeader` nor another spelling of a header in the cache key, both return the same lines. O(n).
  */
 export function ownFieldsToOrigin(fields: Fields, changes: FieldChanges): Fields {
   return applyChanges(endToEnd(fields), changes);

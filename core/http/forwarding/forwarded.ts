@@ -1,5 +1,6 @@
 // Builds the headers that identify the client to the origin: X-Forwarded-*, Forwarded (RFC 7239), X-Real-IP and
-// CF-Connecting-IP. They are rebuilt, so that origins do not trust what an untrusted client claims about itself.
+// CF-Connecting-IP. Incoming headers of this kind ("claims") are rebuilt or filtered, so that a client can neither
+// spoof its address or URL nor poison the cache with them.
 import { isToken } from '../field-syntax.ts';
 import type { Fields } from '../fields.ts';
 import { withoutHopByHop } from '../hop-by-hop.ts';

@@ -1,4 +1,5 @@
-// Compares the names of request headers as origins read them.
+// Compares the names of request headers as origins read them (many take X_Role for X-Role), so that a client cannot
+// evade a header rule, the cache key or Vary with another spelling.
 import { anyGlob, type Glob } from '../../glob.ts';
 import { varyNames } from '../caching/vary.ts';
 import type { Fields } from '../fields.ts';

@@ -8,12 +8,12 @@ import type { Target } from '../url/target.ts';
 /** Lists of names, which may be patterns. */
 export interface RequestFilters {
   readonly removeCookies?: readonly string[] | undefined;
-  /** Absent: all. Empty: none. */
+  /** If absent, all cookies are kept; if empty, none. */
   readonly keepCookies?: readonly string[] | undefined;
   readonly removeQuery?: readonly string[] | undefined;
 }
 
-/** The same list if nothing is removed. O(length × patterns). */
+/** Returns the headers without the filtered cookies, or the same list if nothing is removed. O(length × patterns). */
 export function filterCookies(fields: Fields, filters: RequestFilters): Fields {
   if (filters.removeCookies === undefined && filters.keepCookies === undefined) return fields;
   let filtered: Fields[number][] | null = null;
@@ -29,7 +29,9 @@ export function filterCookies(fields: Fields, filters: RequestFilters): Fields {
   return filtered ?? fields;
 }
 
-/** The same target if nothing is removed. O(length × patterns). */
+/**
+ * Returns the target without the filtered parameters, or the same object if nothing is removed. O(length × patterns).
+ */
 export function filterQuery(target: Target, { removeQuery }: RequestFilters): Target {
   if (removeQuery === undefined || target.query === '') return target;
   const pieces = target.query.slice(1).split('&');
@@ -66,7 +68,7 @@ export function removedNames(
 /** The runtime joins Cookie lines with ", ", so a cookie may begin after that too. */
 const COOKIE_SEPARATOR = /(;[ \t]*|, (?=[^\s,;=]+=))/;
 
-/** Null if all remain. */
+/** Returns the Cookie line without the filtered cookies, or null if none is removed. */
 function remainingCookies(line: string, filters: RequestFilters): string | null {
   const parts = line.split(COOKIE_SEPARATOR);
   let rest: string | null = null;

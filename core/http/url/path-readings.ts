@@ -1,5 +1,6 @@
-// The paths that common origins may read in a request's path. The edge forwards the original bytes and does not know
-// what its origins run, so access rules must hold for each of these readings.
+// Lists the ways in which common origin servers may interpret a request's path (its "readings"), such as with %2F
+// decoded or ";parameters" removed. The edge forwards the original bytes and does not know what its origins run, so
+// access rules must hold for each reading.
 import { withoutDotSegments } from './dot-segments.ts';
 import { usualSpelling } from './url-spelling.ts';
 
@@ -31,7 +32,7 @@ const MAY_DIFFER = /[%;\u0080-\uffff]|\/\/|\.[a-z\d]{3,5}\//i;
 const READINGS_MAX = 64;
 const CHARACTERS_MAX = 131_072;
 
-/** Distinct, with escapes in upper case. Null if there are too many to check. */
+/** Returns the distinct readings, with escapes in upper case, or null if there are too many to check. */
 export function pathReadings(path: string): readonly string[] | null {
   if (!MAY_DIFFER.test(path)) return [path];
   const literal = upperEscapes(path);
@@ -54,7 +55,7 @@ export function upperEscapes(path: string): string {
   return path.includes('%') ? path.replace(/%[0-9a-f]{2}/gi, (text) => text.toUpperCase()) : path;
 }
 
-/** As origins compare that ignore letter case, in escaped UTF-8 too. */
+/** Folds letter case as case-insensitive origins do, in percent-encoded UTF-8 too. */
 export function foldedCase(path: string): string {
   if (!path.includes('%')) return path.toLowerCase();
   const decoded = path.replace(UTF8_CHARACTERS, decodeURIComponent).normalize();

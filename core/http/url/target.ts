@@ -1,6 +1,7 @@
-// Parses the target of a request once, so that it is routed, cached, purged and forwarded by the same bytes. Dot
-// segments are resolved here, before anything else uses the path. Everything else stays as received: a general URL
-// parser would change more, and the cache key would then differ from the path that the origin gets.
+// Parses and validates the URL of a request (its target) once, so that it is routed, cached, purged and forwarded by
+// the same bytes. Dot segments are resolved here, before anything else uses the path. Everything else stays as
+// received: a general URL parser would change more, and the cache key would then differ from the path that the origin
+// gets.
 
 import { formatIp, parseIp } from '../ip.ts';
 import { URL_BYTES_MAX } from '../request-limits.ts';

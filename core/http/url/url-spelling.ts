@@ -1,6 +1,6 @@
-// Different spellings of one URL, such as "/%d9%85" and "/%D9%85", "/a?" and "/a", or "/it's" and "/it%27s". They
-// share a key, so that purging one removes all. Under the key each spelling has its own responses, since some origins
-// redirect one to the other.
+// Normalizes the percent-encoding of a URL to its "usual spelling", for the cache key. Spellings such as "/%d9%85" and
+// "/%D9%85", "/a?" and "/a", or "/it's" and "/it%27s" share a key, so that purging one removes all. Under the key each
+// spelling has its own responses, since some origins redirect one to the other.
 
 /** Nearly all URLs contain none of these and need no work. Spaces and the like never occur unescaped. */
 const MAY_DIFFER = /%|[^\x21-\x7e]|\?$/;

@@ -1,5 +1,6 @@
-// Creates the head of an HTTP/1.1 request and the chunks of its body. The bytes are those that the runtime's `fetch`
-// would send, except for the Host and the target, which the caller chooses.
+// Serializes the head of an HTTP/1.1 request and the chunks of its body, for requests that go to a backend over a raw
+// socket. The bytes are those that the runtime's `fetch` would send, except for the Host and the target, which the
+// caller chooses.
 import { concat } from '../../concat.ts';
 import { isToken } from '../field-syntax.ts';
 import type { Fields } from '../fields.ts';

@@ -1,6 +1,6 @@
-// Parses the head of an HTTP/1.1 response as the runtime's `fetch` does (observed with workerd 1.20261023; tests
-// compare the two). A line may end with a bare LF. Folded lines, spaces before the colon and bytes that no text
-// contains are refused.
+// Parses the head of an HTTP/1.1 response from a raw socket to a backend, as the runtime's `fetch` does (observed with
+// workerd 1.20261023; tests compare the two). A line may end with a bare LF. Folded lines, spaces before the colon and
+// bytes that no text contains are refused.
 import { TOKEN_CHARACTERS } from '../field-syntax.ts';
 import { type Fields, fieldLines } from '../fields.ts';
 import { isAscii, isBeyondUtf8, readableText } from './message-bytes.ts';

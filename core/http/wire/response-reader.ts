@@ -1,5 +1,5 @@
-// An incremental parser for one HTTP/1.1 response, however its bytes are split. It does no I/O: the caller passes in
-// the received pieces and gets the parts of the response.
+// An incremental parser for one HTTP/1.1 response that a backend sends over a raw socket. It does no I/O: the caller
+// passes in the received bytes, split in any way, and gets the head, the pieces of the body and the end.
 import type { Fields } from '../fields.ts';
 import { keepsAlive } from './keep-alive.ts';
 import { wireText } from './message-bytes.ts';
@@ -60,7 +60,10 @@ export class ResponseReader {
   /** The bytes of the current piece that have not been parsed yet. */
   #unreadBytes = 0;
 
-  /** `isUpgrade`: the request requests an upgrade to another protocol, so everything after a 101 belongs to that. */
+  /**
+   * `isUpgrade` is true if the request asked to switch protocols; everything after a 101 then belongs to the new
+   * protocol.
+   */
   constructor(method: string, isUpgrade = false) {
     this.#method = method;
     this.#isUpgrade = isUpgrade;

@@ -1,5 +1,5 @@
-// WebSocket frames (RFC 6455 §5) from a client's side: reads messages and control frames from the bytes of a
-// connection, however they are divided, and creates the bytes of a frame. Pure; supports no extensions.
+// Parses and serializes WebSocket frames (RFC 6455 §5), for connections on which the edge is a backend's client over a
+// raw socket. It does no I/O and supports no extensions.
 import { joined } from '../../concat.ts';
 import { wireText } from './message-bytes.ts';
 
@@ -24,7 +24,7 @@ export class WebSocketError extends Error {
 
 export const OPCODES = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 
-/** The runtime accepts no longer messages. */
+/** The runtime's limit for the size of a message. */
 const MESSAGE_BYTES_MAX = 33_554_432;
 const CONTROL_BYTES_MAX = 125;
 

@@ -1,5 +1,5 @@
-// The attempts of one request as plain data: how each one ended, and why another one followed or not. `explain` uses
-// the same words.
+// Types that record the attempts of one client request (first try, retries and hedges to backends): how each one ended,
+// and why another one followed or not. The `explain` diagnostics show the same words.
 import type { NotRepeatable } from './repeatable.ts';
 
 /** The condition of `retry` that the end of an attempt meets. */

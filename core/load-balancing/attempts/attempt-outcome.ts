@@ -1,14 +1,15 @@
-// Classifies the outcome of one attempt for its backend's health. Errors of the edge, of the connection and of the
-// response are counted separately.
+// Classifies the response to one attempt (one request to a backend), for passive health checks and retries. It
+// separates connection errors, including Cloudflare's 52x statuses, from the backend's own errors, and recognizes a
+// refusal, by which a busy backend sheds load.
 import { compileGlob } from '../../glob.ts';
 
 /**
- * `gateway-error` = 502, 503, 504 or a response timeout; `server-error` = another 5xx; `local-error` = no HTTP
- * response; `edge-error` = not the backend's fault.
+ * `gateway-error`: 502, 503, 504 or a response timeout. `server-error`: another 5xx. `local-error`: a connection error,
+ * without an HTTP response (Envoy's term). `edge-error`: not the backend's fault.
  */
 export type AttemptOutcome = 'success' | 'server-error' | 'gateway-error' | 'local-error' | 'edge-error';
 
-/** `status`: 100–599. `isFromBackend`: the backend sent it, not the platform. */
+/** `status` is from 100 to 599. `isFromBackend` is true if the backend is known to have sent it, not Cloudflare. */
 export function outcomeOfStatus(status: number, isFromBackend = false): AttemptOutcome {
   if (status < 500) return 'success';
   if (status === 502 || status === 503 || status === 504) return 'gateway-error';
@@ -24,7 +25,10 @@ export function hadConnection(status: number): boolean {
   return status === INVALID_RESPONSE_STATUS || status === RESPONSE_TIMEOUT_STATUS;
 }
 
-/** True if the response is a refusal. `headers` have lower-case names. O(statuses + headers). */
+/**
+ * True if the backend shed the request without processing it, which it signals by a configured status and, optionally,
+ * header. `headers` have lower-case names. O(statuses + headers).
+ */
 export function isRefusal(
   { statuses, field }: { readonly statuses: readonly number[]; readonly field: string | null },
   status: number,

@@ -62,8 +62,8 @@ export class CircuitBreaker {
   }
 
   /**
-   * ms until another request may be sent. 0 if now, and also while trials are under way, since they may end at any
-   * time.
+   * Returns the ms until another request may be sent. It is 0 unless the circuit is open, even while trials are under
+   * way, since they may end at any time.
    */
   msUntilAllowed(nowMs: number): number {
     return this.stateAt(nowMs) === 'open' ? this.#openUntil - nowMs : 0;

@@ -1,4 +1,4 @@
-// The attempts that a request could get, worked out in advance for `explain`.
+// Summarizes the retries and hedges that a request could get, without sending anything, for the `explain` diagnostics.
 import type { NotRepeatable } from './repeatable.ts';
 import { longestBackoff, type RetryPolicy } from './retry-decision.ts';
 

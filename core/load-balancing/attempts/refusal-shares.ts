@@ -1,5 +1,5 @@
-// Detects a backend that accepts every request while the others in its pool refuse some. Its concurrency limit is
-// probably missing, and it is overloaded by what the others shed.
+// Detects a backend that accepts every request while the others in its pool refuse some (shed load). Its own
+// concurrency limit is probably missing, so it is overloaded by what the others shed.
 import { keepOnly } from '../keep-only.ts';
 import { SlidingWindowCounter } from './sliding-window-counter.ts';
 

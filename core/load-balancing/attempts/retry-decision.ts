@@ -1,5 +1,6 @@
-// Decides whether an attempt is retried, and if so when and where. The caller collects the facts and performs the step,
-// so deciding has no side effects.
+// Decides whether a request to a backend is retried, and if so when and where. A refusal (a busy backend shed the
+// request without processing it) has its own limits, apart from those for failures. The caller collects the facts and
+// performs the step, so deciding has no side effects.
 import type { Random } from '../../random.ts';
 import type { LastReason, NextStep, RetryReason } from './attempt-journal.ts';
 import { outcomeOfStatus } from './attempt-outcome.ts';
@@ -129,7 +130,10 @@ export function afterRefusal(facts: RefusalFacts, random: Random): RetryDecision
     : retryAfterRefusal('any', waitMs, { others: 0, pauses: pauses + 1 });
 }
 
-/** What a retry avoids, until a backend is found: all that were tried, then the last one, then none. */
+/**
+ * Returns the sets of backends that a retry avoids, to be tried in order until a backend is found: all that were tried,
+ * then the last one, then none.
+ */
 export function backendsToAvoid(tried: readonly number[]): readonly (readonly number[])[] {
   return [tried, tried.slice(-1), []];
 }

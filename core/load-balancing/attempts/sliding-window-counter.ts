@@ -1,5 +1,6 @@
-// A sliding-window counter of all events, and of those of one kind (`some`). The window is divided into slots that
-// expire one by one, so counting takes O(1) and fixed memory; the start of the window is exact only to a slot.
+// A sliding-window counter for ratios, as in circuit breakers and retry budgets: it counts all events (`all`) and those
+// of one kind, such as failures (`some`). The window is divided into slots that expire one by one, so counting takes
+// O(1) and fixed memory; the start of the window is exact only to a slot.
 
 const SLOTS = 10;
 

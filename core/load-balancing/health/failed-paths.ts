@@ -50,7 +50,7 @@ export class FailedPaths {
     if (this.#servedBy.has(request)) this.#servedBy.set(request, backend);
   }
 
-  /** `isInUse`: that backend could take the requests. O(1). */
+  /** `isInUse` returns whether another backend could take the requests. O(1). */
   isBackendAtFault(backend: string, span: Span, isInUse: (other: string) => boolean): boolean {
     const failures = this.#failures[span].get(backend);
     if (failures === undefined) return false;

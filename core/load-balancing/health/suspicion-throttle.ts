@@ -1,6 +1,6 @@
-// Limits how often an edge reports a failing backend to the health monitor for an immediate probe: at the first
-// failure, then less and less often while probes succeed. So a dead backend is detected within a second, and one that
-// fails a few clients all day while its probes succeed costs one call a minute.
+// Limits how often an isolate reports a failing backend (a "suspicion") to the health monitor for an immediate probe:
+// at the first failure, then less and less often while probes succeed. So a dead backend is detected within a second,
+// and one that fails a few clients all day while its probes succeed costs one call a minute.
 import { keepOnly } from '../keep-only.ts';
 
 const PAUSE_MS_MIN = 500;
@@ -22,7 +22,7 @@ interface ReportState {
   hasReply: boolean;
 }
 
-/** The pacing for one pool, by backend id. All calls are O(1). */
+/** The throttle for one pool, by backend id. All calls are O(1). */
 export class SuspicionThrottle {
   readonly #reports = new Map<string, ReportState>();
 

@@ -1,5 +1,6 @@
-// Combines the health statuses from several vantages. Each one sees a backend from its own region, and the majority of
-// those with a status decides, so that one broken network path does not take the backend away from all regions.
+// Combines the health check results from several vantages (the regions that probe a backend). The majority of those
+// with a status decides, so that one broken network path does not take the backend away from all regions. Also defines
+// when a silent vantage loses its vote.
 import type { HealthState } from './health.ts';
 import type { SuspicionReply } from './suspicion-throttle.ts';
 
@@ -58,9 +59,9 @@ export function downFrom(votes: readonly VantageVote[]): string[] {
 }
 
 /**
- * Decides whether a suspicion is confirmed, given the replies so far of `vantageCount` vantages. Returns null until no further
- * reply can change the result. A tie means refuted, since the backend then keeps its health status. The result is
- * `pending` if vantages without a result could have changed it. O(replies).
+ * Decides whether an isolate's report of a failing backend is confirmed, given the replies so far of `vantageCount`
+ * vantages. Returns null until no further reply can change the result. A tie means refuted, since the backend then
+ * keeps its health status. The result is `pending` if vantages without a result could have changed it. O(replies).
  */
 export function majorityReply(
   replies: readonly SuspicionReply[],

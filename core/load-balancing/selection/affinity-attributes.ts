@@ -1,4 +1,5 @@
-// The attributes of an affinity cookie (RFC 6265 §4.1.2).
+// Builds the Set-Cookie attributes (RFC 6265 §4.1.2) of the session affinity cookie, which keeps a client on one
+// backend.
 import { coversHost } from '../../http/cookie-domain.ts';
 import { hostnameOf, type Target } from '../../http/url/target.ts';
 

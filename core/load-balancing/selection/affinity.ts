@@ -1,7 +1,8 @@
-// Session affinity by a signed cookie: which backend a client belongs to, until when, and when it needs a new cookie.
-// The value is "1.ALIAS.EXPIRY.EPOCH.MAC", with numbers in base 36 and EXPIRY in epoch seconds. ALIAS stands for the
-// backend's id, and MAC signs everything together with the name of the pool. Both are HMAC-SHA-256 (RFC 2104), so a
-// client learns neither names nor addresses and cannot choose a backend. A cookie that cannot be verified is ignored.
+// Session affinity (sticky sessions) by a signed cookie: formats and parses the cookie, and decides when a client needs
+// a new one. The caller computes the MACs. The value is "1.ALIAS.EXPIRY.EPOCH.MAC", with numbers in base 36 and EXPIRY
+// in epoch seconds. ALIAS stands for the backend's id, and MAC signs everything together with the name of the pool.
+// Both are HMAC-SHA-256 (RFC 2104), so a client learns neither names nor addresses and cannot choose a backend. A
+// cookie that cannot be verified is ignored.
 
 export interface AffinityRules {
   readonly ttlSeconds: number;

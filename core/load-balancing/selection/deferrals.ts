@@ -1,5 +1,6 @@
-// Why a healthy backend is passed over for now: it has reached its bound, or takes only part of its share while it
-// warms up. Unlike a refusal, a deferral is ignored if no other backend of the tier is free.
+// Decides whether backend selection passes over (defers) a healthy backend: it has reached its load bound, or is in
+// slow start and takes only part of its share (its warmth, up to 1). A deferral is ignored if no other backend of the
+// same priority tier is free.
 import { keyChanceAt } from '../strategies/key-chance.ts';
 import { overBound } from './bounded-load.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';

@@ -1,5 +1,6 @@
-// Divides a pool's backends into tiers: by priority and, with `preferRegion`, by distance from the request. Each tier
-// has its own balancer. Tiers with the same backends, for requests from different regions, share one.
+// Divides a pool's backends into tiers, the groups that selection tries in order: by priority and, with `preferRegion`,
+// by distance from the request. Each tier has its own balancer. Tiers with the same backends, for requests from
+// different regions, share one.
 import type { Random } from '../../random.ts';
 import type { Balancer, BalancerBackend, BalancerParameters } from '../strategies/balancer.ts';
 import { createBalancer } from '../strategies/create-balancer.ts';

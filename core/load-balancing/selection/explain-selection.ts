@@ -1,4 +1,5 @@
-// Explains what `selectBackend` would do, candidate by candidate, without doing it.
+// A dry run of `selectBackend` for the `explain` diagnostics: lists each backend with the reason why it would be chosen
+// or skipped, without affecting where real requests go.
 import { deferralsIn } from './deferrals.ts';
 import { isPanic, noBackend, type Selection, selectPinned } from './select-backend.ts';
 import {

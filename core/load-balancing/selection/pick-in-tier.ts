@@ -1,8 +1,8 @@
-// Picks a backend in one tier: the first in the strategy's order that is usable. A backend that is warming up is passed
-// over in one of two ways. If the order is fixed, by the key or by the list, the next alternative takes the request,
-// which is the one that had it before. Otherwise the pick counts as made and the strategy is called again, so that each
-// backend's share is exactly that of the strategy times its warmth. (Continuing in the same order would give its turns
-// to its neighbours, and its credit would grow.)
+// Picks a backend in one tier (a group of backends of equal priority): the first in the strategy's order that is
+// usable. A backend in slow start, whose "warmth" is below 1, is passed over in one of two ways. If the order is fixed,
+// by the key or by the list, the next alternative takes the request, which is the one that had it before. Otherwise the
+// pick counts as made and the strategy is called again, so that each backend's share is exactly that of the strategy
+// times its warmth. (Continuing in the same order would give its turns to its neighbours, and its credit would grow.)
 import { deferralsIn } from './deferrals.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 import { checkCandidate, type Deferral, type SelectionInput } from './skip-reasons.ts';
@@ -15,7 +15,7 @@ const PICKS_MAX = 32;
 const NONE = -1;
 const PICK_AGAIN = -2;
 
-/** Backend index; −1 if every backend of the tier is refused. */
+/** Returns a backend index, or −1 if no backend of the tier is usable. */
 export function pickInTier(input: SelectionInput, layers: SelectionLayers, tier: Tier): number {
   const deferralOf = deferralsIn(input, layers, tier);
   for (let picks = 1; ; picks++) {

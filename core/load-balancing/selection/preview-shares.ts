@@ -1,5 +1,5 @@
-// How a pool's traffic is distributed according to its configuration, with all backends healthy: the share of each
-// backend, and how many keys a change would move. For dry runs.
+// Previews a change to a pool's configuration, for dry runs: each backend's share of the traffic if all are healthy,
+// and how many hash keys would move to another backend.
 
 import { isInRotation } from '../../in-rotation.ts';
 import { seededRandom } from '../../random.ts';

@@ -1,6 +1,6 @@
-// Decides which backends a request tries after one has refused it. A strategy that follows the key or the list has an
-// order of alternatives. All others choose at random, by weight: if each edge took the next in turn, all would follow
-// the same cycle, and clusters of busy backends would grow.
+// Chooses the load-balancing strategy for a request that a busy backend has refused (shed). Hashing strategies and
+// `first-available` keep their own order of alternatives. All others change to weighted random: if each isolate took
+// the next backend in turn, all would follow the same cycle, and clusters of busy backends would grow.
 import { BALANCERS, type BalancerType } from '../strategies/create-balancer.ts';
 
 const HAS_ALTERNATIVES: ReadonlySet<string> = new Set<BalancerType>([

@@ -133,7 +133,7 @@ export function selectBackend(input: SelectionInput): Selection {
   return noBackend(input);
 }
 
-/** Backend index; −1 if all are refused. */
+/** Returns a backend index, or −1 if none is usable. */
 function pickPlainly(input: SelectionInput): number {
   const { balancer, key, pool } = input;
   if (balancer.first) {

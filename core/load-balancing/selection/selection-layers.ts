@@ -1,5 +1,5 @@
-// What a pool's configuration may add to its strategy: tiers, a load bound, slow start. A pool without any of them
-// has no layers, which costs nothing.
+// Types for the optional features ("layers") that backend selection applies on top of a pool's load-balancing strategy:
+// priority tiers, bounded load and slow start. A pool without any of them has no layers, which costs nothing.
 import type { Random } from '../../random.ts';
 import type { Balancer } from '../strategies/balancer.ts';
 

@@ -1,5 +1,5 @@
-// Records one real selection: the backends that it checked, in order, and the results. Nothing is computed a second
-// time, so the record is correct even for strategies that choose at random.
+// Records one real backend selection for the `explain` diagnostics: the backends that it checked, in order, and the
+// results. Nothing is computed a second time, so the record is correct even for strategies that choose at random.
 import type { Candidate, ExplainedTier } from './explain-selection.ts';
 import type { Selection } from './select-backend.ts';
 import type { Tier } from './selection-layers.ts';

@@ -1,5 +1,6 @@
-// The reasons for which a backend is not selected: hard ones (state, limits, earlier attempts) and soft ones (health).
-// If there are several reasons, the first one is reported.
+// The input of backend selection, and the reasons for which it skips a backend. Hard reasons (state, limits, earlier
+// attempts) always apply; soft ones (health) may be ignored as a last resort. If there are several reasons, the first
+// one is reported.
 import type { HealthState } from '../health/health.ts';
 import type { Balancer, BalancerBackend, PoolView } from '../strategies/balancer.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
@@ -12,7 +13,7 @@ export interface SelectableBackend extends BalancerBackend {
 
 /** The backend has reached `maxInFlight`, or its circuit is open. */
 export type LimitSkipReason = 'at-capacity' | 'circuit-open';
-/** Backends refused for these reasons are not even tried as a last resort. */
+/** Backends skipped for these reasons are not even tried as a last resort. */
 export type HardSkipReason = StateSkipReason | LimitSkipReason;
 type StateSkipReason =
   | 'disabled'
@@ -74,8 +75,8 @@ export interface SelectionInput {
   /** Backend indexes of this request's earlier attempts. */
   readonly tried: readonly number[];
   /**
-   * Another backend has refused the request. It must not go to one that never refuses, which would get what all others
-   * refuse.
+   * True if another backend has refused (shed) the request. It must not go to one that never sheds load, which would
+   * get what all others shed.
    */
   readonly isRefused?: boolean;
   /** Records the selection for `explain`. Default: nothing does. */
@@ -87,7 +88,7 @@ export function hardSkipReason(input: SelectionInput, index: number): HardSkipRe
   return stateSkipReason(input, index, false) ?? input.limitOf?.(index) ?? null;
 }
 
-/** The same for the backend that the client is pinned to, which may be draining. O(1). */
+/** Like `hardSkipReason`, for the backend that the client is pinned to, which may be draining. O(1). */
 export function pinnedSkipReason(input: SelectionInput, index: number): HardSkipReason | null {
   return stateSkipReason(input, index, true) ?? input.limitOf?.(index) ?? null;
 }

@@ -1,5 +1,6 @@
-// Slow start: tracks how warm each backend is. After a backend is added, enabled or available again, its share grows
-// linearly with time. Each isolate keeps this by backend id, and a new configuration does not reset it.
+// Slow start: after a backend is added, enabled or available again, the fraction of its normal traffic that it gets
+// (its "warmth") grows linearly to 1. Each isolate tracks this by backend id, and a new configuration does not reset
+// it.
 import type { HealthState } from '../health/health.ts';
 import { keepOnly } from '../keep-only.ts';
 
@@ -18,7 +19,7 @@ interface ObservedHealth {
 
 interface WarmUpState {
   isEligible: boolean;
-  /** Epoch ms by this isolate's clock; −Infinity = always was there. */
+  /** When its slow start began, in epoch ms by this isolate's clock; −Infinity if it has always been warm. */
   startedAt: number;
   /** Whether the backend was healthy when last observed; null if it has not been observed yet. */
   wasHealthy: boolean | null;

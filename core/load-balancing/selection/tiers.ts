@@ -1,7 +1,8 @@
-// Decides which tier gets a request, by Envoy's rule for priority levels: the health of a tier is its healthy share
-// times `overprovisioning`, at most 1. Each tier takes that part of the traffic, as far as the tiers before it leave
-// any; if all tiers together have less than 1, the parts are scaled up. Shares are by weight. The tier for a key is
-// fixed by a hash of it, so when a tier loses health, the same keys always leave it first.
+// Failover between the tiers of a pool (groups of backends of equal priority): decides which tier gets a request, by
+// Envoy's rule for priority levels: the health of a tier is its healthy share times `overprovisioning`, at most 1. Each
+// tier takes that part of the traffic, as far as the tiers before it leave any; if all tiers together have less than 1,
+// the parts are scaled up. Shares are by weight. The tier for a key is fixed by a hash of it, so when a tier loses
+// health, the same keys always leave it first.
 import { keyChance } from '../strategies/key-chance.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 import { type SelectionInput, softSkipReason } from './skip-reasons.ts';

@@ -1,8 +1,9 @@
-// Divides keys between several pools by percentage, using the race of key-race.ts with pools as runners. Between two
-// pools, a changed percentage moves only the keys that must move. With more pools no stateless rule can do that
-// (three pools of 50 % cannot each keep the same half against both others). The race moves at most 2δ/(1 + δ) of the
-// keys where δ would be ideal, which is the lowest possible (Bavarian et al. 2016; Moulton and Jiang 2018 for the
-// race). Intervals laid end to end would move up to k − 1 times the ideal with k pools.
+// Splits a route's traffic between pools by percentage, as for a canary release. A request's key always goes to the
+// same pool, chosen by weighted rendezvous hashing (the "race" of key-race.ts). Between two pools, a changed percentage
+// moves only the keys that must move. With more pools no stateless rule can do that (three pools of 50 % cannot each
+// keep the same half against both others). The race moves at most 2δ/(1 + δ) of the keys where δ would be ideal, which
+// is the lowest possible (Bavarian et al. 2016; Moulton and Jiang 2018 for the race). Intervals laid end to end would
+// move up to k − 1 times the ideal with k pools.
 import type { Random } from '../../random.ts';
 import { keyHasher } from '../strategies/key-chance.ts';
 import { keyRace } from '../strategies/key-race.ts';

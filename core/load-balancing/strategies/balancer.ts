@@ -1,5 +1,6 @@
-// The interface of all strategies: a function from a key to an order of the pool's backends. The caller goes through
-// that order and applies what is not the strategy's task (health, state, limits, earlier attempts).
+// The interface of all load-balancing strategies: a function from a request's hash key to an order of the pool's
+// backends. The caller goes through that order and applies what is not the strategy's task (health, state, limits,
+// earlier attempts).
 import type { Random } from '../../random.ts';
 
 /** What a strategy knows about a backend. It identifies backends by `id`, never by address. */

@@ -1,4 +1,5 @@
-// The list of strategies. To add one, write its file, and add a line here and in the contract test.
+// Creates a load balancer from the name of its strategy. To add a strategy, write its file, and add a line here and in
+// the contract test.
 import type { Random } from '../../random.ts';
 import type { Balancer, BalancerBackend, BalancerFactory, BalancerParameters } from './balancer.ts';
 import { consistentHash } from './consistent-hash.ts';

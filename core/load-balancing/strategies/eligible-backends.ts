@@ -1,5 +1,5 @@
-// The first step of every strategy: keeps the backends that may get traffic, sorted by id, so that the order in the
-// configuration does not matter.
+// The first step of every load-balancing strategy: keeps the backends with a weight above 0, sorted by id, so that the
+// order in the configuration does not matter.
 import type { BalancerBackend } from './balancer.ts';
 
 export interface EligibleBackend {

@@ -1,5 +1,5 @@
-// Uses the first backend of the list that may be tried: a main backend and its substitutes. The only strategy for
-// which the order in the configuration matters.
+// The `first-available` load-balancing strategy (active/standby): uses the first backend of the list that may be tried.
+// It is the only strategy for which the order in the configuration matters.
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 

@@ -1,12 +1,12 @@
-// Finds the most frequent keys in fixed memory, with the summary of Misra and Gries (1982), which equals "space
-// saving" (Metwally et al. 2005) counted from below. It always includes a key with more than 1/capacity of the
-// requests, and its count is too low by at most that share.
+// Finds the most frequent hash keys (heavy hitters) for hot-keys.ts. It needs fixed memory, and uses the summary of
+// Misra and Gries (1982), which equals "space saving" (Metwally et al. 2005) counted from below. It always includes a
+// key with more than 1/capacity of the requests, and its count is too low by at most that share.
 
 /** What is known about a key while it is one of the frequent ones. */
 export interface FrequentKey {
   /** At most the number of times it came. */
   count: number;
-  /** The key's alternatives, as many as were needed so far. */
+  /** The backend indexes in this key's order of preference, as many as were needed so far. */
   alternatives: readonly number[];
 }
 
@@ -24,8 +24,8 @@ export class FrequentKeys {
   }
 
   /**
-   * Null = not one of the frequent keys. O(1) on average: a call that costs O(capacity) happens at most once in
-   * `capacity` calls.
+   * Counts the key and returns its entry, or null if it is not one of the frequent keys. O(1) on average: a call that
+   * costs O(capacity) happens at most once in `capacity` calls.
    */
   add(key: string): FrequentKey | null {
     const known = this.#known.get(key);

@@ -1,7 +1,8 @@
-// Spreads keys that are so frequent that one backend would get more than its share. Such a key goes to the first of
-// its alternatives that is below its share of the recent requests. All other keys stay where they are, so few keys
-// are cached twice, and since a key's alternatives are always the same, a hot key uses no more backends than
-// necessary. Each edge limits the shares of its own requests, which also limits those of the total.
+// Wraps a hashing load balancer to spread keys that are so frequent that one backend would get more than its share.
+// Such a key goes to the first backend in its order of preference (its alternatives) that is below its share of the
+// recent requests. All other keys stay where they are, so few keys are cached twice, and since a key's alternatives are
+// always the same, a hot key uses no more backends than necessary. Each edge limits the shares of its own requests,
+// which also limits those of the total.
 import type { Balancer, BalancerBackend, PoolView } from './balancer.ts';
 import { type FrequentKey, FrequentKeys } from './frequent-keys.ts';
 

@@ -1,6 +1,6 @@
-// Hashes of keys for strategies, with chance for requests without a key. `keyChance` is a random number that belongs
-// to a key: it is the same everywhere, so that a threshold compared with it changes the decision only for the keys
-// that it passes.
+// Turns a request's load-balancing key into a hash or a number in [0, 1); a request without a key gets a random one. A
+// key's number is the same in every isolate, so moving a threshold changes the decision only for the keys that it
+// passes.
 import type { Random } from '../../random.ts';
 import { hashKey, mix32 } from '../../sharding/key-hash.ts';
 
@@ -12,7 +12,7 @@ export function keyChance(key: string, seed: number, random: Random): number {
   return key === '' ? random.next() : hashKey(key, seed) / 2 ** 32;
 }
 
-/** The same for a key at one backend, independent of its numbers at others. */
+/** Like `keyChance`, for a key at one backend, and independent of the key's numbers at other backends. */
 export function keyChanceAt(key: string, id: string, seed: number, random: Random): number {
   return key === '' ? random.next() : mix32(hashKey(key, seed) ^ hashKey(id, seed)) / 2 ** 32;
 }

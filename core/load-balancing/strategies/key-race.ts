@@ -1,6 +1,6 @@
-// The race behind rendezvous hashing: for a key, each backend waits −ln(u)/weight, where u is a hash of both. The
-// shortest wait wins. So backends win in proportion to their weights, and the wait of one does not depend on the
-// others.
+// Weighted rendezvous hashing, used by the `rendezvous` and `maglev` strategies and by traffic splits. It is modelled
+// as a race: for a key, each backend waits −ln(u)/weight, where u is a hash of both. The shortest wait wins. So
+// backends win in proportion to their weights, and the wait of one does not depend on the others.
 import { hashKey, mix32 } from '../../sharding/key-hash.ts';
 import type { EligibleBackend } from './eligible-backends.ts';
 

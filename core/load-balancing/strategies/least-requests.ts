@@ -1,5 +1,6 @@
-// Draws two backends and uses the one with fewer requests in flight. A failed request counts for a while as if it
-// were still in flight (load-meter.ts); otherwise a backend that fails fast would look like the best one.
+// The `least-requests` load-balancing strategy: draws two backends at random and uses the one with fewer requests in
+// flight. A failed request counts for a while as if it were still in flight (load-meter.ts); otherwise a backend that
+// fails fast would look like the best one.
 import type { BalancerFactory, PoolView } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 import { twoChoices } from './two-choices.ts';

@@ -1,5 +1,6 @@
-// Draws two backends and uses the one where the request will probably take less time: the moving average of its
-// latency (load-meter.ts) times the requests ahead of it. After "P2C Peak EWMA" of Finagle and tower.
+// The `peak-ewma` load-balancing strategy: draws two backends at random and uses the one where the request will
+// probably take less time: the moving average of its latency (load-meter.ts) times the requests ahead of it. After "P2C
+// Peak EWMA" of Finagle and tower.
 import type { BalancerFactory, PoolView } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 import { twoChoices } from './two-choices.ts';

@@ -1,7 +1,8 @@
-// Highest random weight (Thaler and Ravishankar 1998), weighted by the logarithm (Schindelhauer and Schomaker, SPAA
-// 2005): the backend with the shortest wait in a race wins (key-race.ts). Shares match the weights exactly, removing
-// a backend moves only its own keys, and a changed weight moves only what that backend gains or loses. It needs no
-// table, but O(n) for a pick, which suits pools of some dozens.
+// The `rendezvous` load-balancing strategy: highest random weight hashing (Thaler and Ravishankar 1998), weighted by
+// the logarithm (Schindelhauer and Schomaker, SPAA 2005): the backend with the shortest wait in a race wins
+// (key-race.ts). Shares match the weights exactly, removing a backend moves only its own keys, and a changed weight
+// moves only what that backend gains or loses. It needs no table, but O(n) for a pick, which suits pools of some
+// dozens.
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 import { keyHasher } from './key-chance.ts';

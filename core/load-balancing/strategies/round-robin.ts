@@ -1,5 +1,6 @@
-// Uses the backends in turn, whatever their weights (0 is left out). Starts at a random one: isolates start all the
-// time, and if all began with the first backend, it would get 3–4 times its share (grpc-java#4462).
+// The `round-robin` load-balancing strategy: uses the backends in turn, whatever their weights (0 is left out). It
+// starts at a random one: isolates start all the time, and if all began with the first backend, it would get 3–4 times
+// its share (grpc-java#4462).
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 

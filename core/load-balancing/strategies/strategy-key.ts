@@ -1,4 +1,5 @@
-// The text that hashing strategies hash: the first entry of the pool's key list that the request has.
+// Extracts the key that hashing load balancers hash: the value of the first source in the pool's key list (client IP,
+// path, URL, query parameter, header or cookie) that the request has.
 import { compileGlob, isPattern } from '../../glob.ts';
 import { type Fields, fieldValue, linesByName } from '../../http/fields.ts';
 import { cookiesByName, cookieValue, queryByName, queryValue } from '../../http/named-values.ts';

@@ -1,5 +1,5 @@
-// Uses any backend at random, all with the same chance (weight 0 is left out). The alternatives are the others in
-// random order.
+// The `random` load-balancing strategy: uses any backend at random, all with the same chance (weight 0 is left out).
+// The alternatives are the others in random order.
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
 

@@ -1,5 +1,5 @@
-// Chooses at random in proportion to the weights. Alternatives are drawn without replacement, so that if some are
-// refused, the others share the traffic in proportion.
+// The `weighted-random` load-balancing strategy: chooses a backend at random in proportion to the weights. Alternatives
+// are drawn without replacement, so that if some are skipped, the others share the traffic in proportion.
 import { aliasTable } from './alias-table.ts';
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';

@@ -1,4 +1,4 @@
-// Argument checks for library functions, with Lua's error messages. Positions count from 0.
+// Argument checks for the functions of the Lua standard library, with Lua's error messages. Positions count from 0.
 import { callSite, type LuaError, libraryError } from '../calls.ts';
 import { toInt64 } from '../number-text.ts';
 import { toNumber, toText } from '../operators.ts';
@@ -55,7 +55,7 @@ export function functionAt(args: Args, position: number): LuaFunction {
   return value;
 }
 
-/** What C sees of a string. */
+/** Cuts a string at its first NUL, as C functions do. */
 export function untilNul(text: string): string {
   const end = text.indexOf('\0');
   return end < 0 ? text : text.slice(0, end);

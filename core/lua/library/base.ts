@@ -1,4 +1,4 @@
-// Lua's global functions.
+// Lua's base library for Redis scripts: the global functions, such as `type`, `pairs`, `pcall` and `setmetatable`.
 import { allocate, chargeString, spend, unsupported, VALUES_MAX } from '../budget.ts';
 import {
   callDepth,
@@ -33,7 +33,7 @@ export function display(value: Value): Value {
   return chargeString(`${typeOf(value)}: 0x${identities.get(value)?.toString(16).padStart(12, '0')}`);
 }
 
-/** As strtoul. */
+/** Parses an integer in the given base, as C's strtoul does. */
 function inBase(text: string, base: number): Value {
   if (base < 2 || base > 36) throw badArgument(1, 'base out of range');
   spend(8 + text.length);
@@ -112,7 +112,7 @@ export const BASE: Library = {
     if (isTrue(anyAt(args, 0))) return args;
     throw libraryError(stringAt(args, 1, 'assertion failed!'));
   },
-  // Redis hands over the text of an error reply, not its table.
+  // Redis's `pcall` returns the text of an error reply instead of its table.
   pcall(args) {
     const results = protectedCall(anyAt(args, 0), args.slice(1), (error) => error);
     const error = results[1];

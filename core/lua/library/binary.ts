@@ -1,4 +1,4 @@
-// Numbers as bytes, most significant first, for struct and cmsgpack.
+// Converts numbers to and from big-endian binary strings, for the Lua libraries struct and cmsgpack.
 import { spend } from '../budget.ts';
 
 const view = new DataView(new ArrayBuffer(8));
@@ -11,7 +11,7 @@ export function integerBytes(value: bigint, size: number): string {
   return bytes;
 }
 
-/** Of more than 8 bytes, the last 8 count. */
+/** Decodes an integer. If there are more than 8 bytes, only the last 8 count. */
 export function integerIn(bytes: string, isSigned: boolean): number {
   spend(4 * bytes.length);
   let value = 0n;

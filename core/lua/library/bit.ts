@@ -1,11 +1,11 @@
-// LuaBitOp: operations on signed integers of 32 bits.
+// The `bit` library of Redis Lua scripts (LuaBitOp): bitwise operations on signed 32-bit integers.
 import { chargeString } from '../budget.ts';
 import type { LuaFunction } from '../values.ts';
 import { type Args, type Library, numberAt } from './arguments.ts';
 
 const double = new DataView(new ArrayBuffer(8));
 
-/** As the C library does it, which decides how fractions round and what large numbers give. */
+/** Converts an argument to 32 bits as the C library does, so that fractions and large numbers give the same results. */
 function bitsAt(args: Args, position: number): number {
   double.setFloat64(0, numberAt(args, position) + (2 ** 52 + 2 ** 51));
   return double.getInt32(4);

@@ -1,4 +1,5 @@
-// JSON as the cjson library of Redis writes and reads it, with its default settings. Strings are bytes in both directions.
+// The `cjson` library of Redis Lua scripts: encodes and decodes JSON as Redis does with default settings. Strings are
+// bytes in both directions.
 import { checkNesting, StringBuilder, spend } from '../budget.ts';
 import { type LuaError, libraryError } from '../calls.ts';
 import { leadingNumber, numberText } from '../number-text.ts';
@@ -210,7 +211,7 @@ class Reader {
     }
   }
 
-  /** The UTF-8 of the escape at `at`. */
+  /** Decodes the Unicode escape at `at` to UTF-8 bytes. Returns undefined if it is invalid. */
   #unicode(at: number): string | undefined {
     this.#at = at;
     UNICODE.lastIndex = at;

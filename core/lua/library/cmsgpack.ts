@@ -1,4 +1,4 @@
-// MessagePack as the cmsgpack library of Redis writes and reads it.
+// The `cmsgpack` library of Redis Lua scripts: encodes and decodes MessagePack as Redis does.
 import { chargeString, checkNesting, StringBuilder, spend, VALUES_MAX } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { rawSet } from '../operators.ts';
@@ -11,7 +11,9 @@ const DEPTH_MAX = 16;
 
 const byte = String.fromCharCode;
 
-/** The first of `sizes` that holds `value`, behind its type. Types count up from `firstType`. */
+/**
+ * Encodes a type byte, then `value` in the first of `sizes` that holds it. The type bytes count up from `firstType`.
+ */
 function sized(firstType: number, sizes: readonly number[], value: number): string {
   const position = sizes.findIndex((size) =>
     value < 0 ? -value <= 2 ** (8 * size - 1) : value < 2 ** (8 * size),

@@ -1,4 +1,4 @@
-// string.format.
+// Lua's `string.format` for Redis scripts, with the conversions of C's printf.
 import { StringBuilder, spend, spendOnBytes } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { exponentText, fixedText, generalText, isNegative, notFiniteText, toInt64 } from '../number-text.ts';
@@ -84,7 +84,7 @@ function padded({ flags, width }: Conversion, sign: string, body: string, takesZ
 
 const plusOf = (flags: string): string => (flags.includes('+') ? '+' : flags.includes(' ') ? ' ' : '');
 
-/** C's cast to 64 bits without a sign, on x86. */
+/** Converts as C's cast to an unsigned 64-bit integer does on x86. */
 export function toUint64(value: number): bigint {
   if (value >= 2 ** 63) return value < 2 ** 64 ? BigInt(value) : 0n;
   return BigInt.asUintN(64, BigInt(toInt64(value)));

@@ -1,4 +1,5 @@
-// The read-only globals of a script: the libraries that Redis offers. What it has beyond them ends the run.
+// Builds the read-only global environment of Lua scripts, with the libraries that Redis offers. Functions that Redis
+// has but this interpreter lacks abort the script when called.
 import { unsupported } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { toText } from '../operators.ts';
@@ -13,7 +14,7 @@ import { STRING } from './string.ts';
 import { STRUCT } from './struct.ts';
 import { TABLE } from './table.ts';
 
-/** Functions that end the run. `names` are separated by spaces. */
+/** Returns stubs that abort the script as unsupported. `names` are separated by spaces. */
 export const unsupportedFunctions = (prefix: string, names: string): Record<string, LuaFunction> =>
   Object.fromEntries(
     names.split(' ').map((name) => [

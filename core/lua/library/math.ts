@@ -1,4 +1,4 @@
-// Lua's math library, with the random numbers of Redis (rand48).
+// Lua's `math` library for Redis scripts, with the random number generator that Redis uses (rand48).
 import { spend } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { power } from '../operators.ts';

@@ -1,4 +1,5 @@
-// Lua's patterns: a backtracking matcher that is charged a step for each character that it examines.
+// Lua pattern matching for `string.find`, `match`, `gmatch` and `gsub`. The matcher backtracks, so it charges the
+// script's step budget for each character that it examines.
 import { chargeString, checkNesting, spend } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import type { Value } from '../values.ts';
@@ -55,7 +56,7 @@ export class Matcher {
     return this.#match(at, 0, 0);
   }
 
-  /** Of the last match. Without captures, the first is the whole match. */
+  /** Returns a capture of the last match. If the pattern has no captures, the first one is the whole match. */
   capture(position: number, start: number, end: number): string | number {
     const capture = this.#captures[position];
     if (capture === undefined) {

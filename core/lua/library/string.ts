@@ -1,4 +1,4 @@
-// Lua's string library.
+// Lua's `string` library for Redis scripts. Its functions charge the script's step and memory budget.
 import {
   allocate,
   allocateString,
@@ -24,7 +24,7 @@ const position = (given: number, { length }: string): number =>
 const slice = (text: string, from: number, to: number): string =>
   text.slice(Math.max(position(from, text), 1) - 1, position(to, text));
 
-/** Not by indexOf, whose worst case is quadratic and could not be counted. */
+/** Searches for a substring. A single `indexOf` would be quadratic at worst, and its work could not be charged. */
 function plainSearch(text: string, wanted: string, from: number): number {
   if (wanted === '') return from;
   for (let at = from; ; at++) {

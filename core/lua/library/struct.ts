@@ -1,4 +1,5 @@
-// The struct library of Redis, with the sizes of C on x86-64. Alignment ("!") is left out.
+// The `struct` library of Redis Lua scripts: packs and unpacks binary data, with the sizes of C types on x86-64.
+// Alignment ("!") is not supported.
 import { chargeString, StringBuilder, spend, spendOnBytes, unsupported, VALUES_MAX } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { toNumber } from '../operators.ts';
@@ -21,7 +22,7 @@ const INTEGER_BYTES_MAX = 32;
 interface Item {
   readonly letter: string;
   readonly size: number;
-  /** From the order of the format to the most significant byte first, and back. */
+  /** Converts between the format's byte order and big-endian, in either direction. */
   ordered(bytes: string): string;
 }
 

@@ -1,4 +1,4 @@
-// Lua's table library.
+// Lua's `table` library for Redis scripts: `insert`, `remove`, `concat`, `sort`, `getn` and `maxn`.
 import { StringBuilder, spend } from '../budget.ts';
 import { libraryError, NATIVE } from '../calls.ts';
 import { call, isLess, rawSet, toText } from '../operators.ts';

@@ -1,4 +1,5 @@
-// Hashes, sets, sorted sets and lists in the form that commands modify, and their copies.
+// The mutable in-memory form of Redis hashes, sets, sorted sets and lists, with helpers that copy and read them while
+// charging the command's work budget.
 
 import { copyOrder } from './score-order.ts';
 import { lookupSteps, type Sliced, spreadSteps, type WorkMeter } from './work.ts';
@@ -35,7 +36,7 @@ export function* copyOf(work: WorkMeter, collection: Collection): Sliced<Collect
   return map;
 }
 
-/** What `read` gives for each of `members`, which it looks up in `collection`. */
+/** Calls `read` for each of `members` and returns the results. Each call is charged as one lookup in `collection`. */
 export function* lookUpAll<T>(
   work: WorkMeter,
   collection: { readonly size: number } | null,

@@ -1,14 +1,18 @@
-// One Redis command as data: how many arguments it takes, which of them are keys, and what it does with them.
+// The interface that every Redis command implements: how many arguments it takes, which of them are keys, and how it
+// runs. Also has helpers to define and run commands.
 
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
 import { finish, type Sliced } from './work.ts';
 
-/** What a command must know of its keys. 'nothing': it replaces them, whatever they hold. */
+/**
+ * What must be loaded of a command's keys before it runs: 'nothing' if it overwrites them, 'head' for their type and
+ * TTL, or the 'value' too.
+ */
 export type Need = 'nothing' | 'head' | 'value';
 
 export interface Command {
-  /** Without the name. */
+  /** The command name is not counted. */
   readonly argumentsMin: number;
   readonly argumentsMax: number;
   keysOf(args: readonly string[]): readonly string[];

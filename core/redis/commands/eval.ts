@@ -1,5 +1,5 @@
-// EVAL as a command, without the interpreter: core/redis/scripting is loaded and provided when a script first comes.
-// The edge turns EVALSHA into EVAL, so a request carries all that it needs.
+// The Redis EVAL commands, without the Lua interpreter: core/redis/scripting is loaded when the first script arrives,
+// and passed to `provideScripting`. The edge turns EVALSHA into EVAL, so a request carries all that it needs.
 import { KEY_MAX_BYTES } from '../../entry-rules.ts';
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -36,7 +36,7 @@ function keyCountOf(args: readonly string[]): number {
 
 const keysIn = (args: readonly string[]) => args.slice(2, 2 + keyCountOf(args));
 
-/** Scripts pass "" for a key that they do not use, and patterns or long values as keys. */
+/** Skips invalid keys, because scripts pass "" for a key that they do not use, and patterns or long values as keys. */
 const keysOf = (args: readonly string[]) => keysIn(args).filter(isValidKey);
 
 /** A valid key has 1 to 512 bytes of UTF-8. Other keys are rejected only if the script uses them. */
@@ -73,7 +73,10 @@ const EVALSHA: Command = {
   },
 };
 
-/** Only the edge sends it: listings as JSON, then a whole EVAL or EVAL_RO. */
+/**
+ * An internal command that only the edge sends, for a script that calls KEYS or SCAN. Its arguments are the `Listings`
+ * as JSON, then a complete EVAL or EVAL_RO.
+ */
 export const EVAL_LISTED = 'EVAL_LISTED';
 
 export const EVAL_COMMANDS: Commands = {
@@ -97,7 +100,7 @@ const NEEDS_LISTING = 'ERR a script inside a transaction cannot list keys: it as
 /** Outside a transaction the edge lists the keys and runs the script again. */
 export const needsListing = (pattern: string) => new RedisError(NEEDS_LISTING + JSON.stringify(pattern));
 
-/** Null for any other error. */
+/** Returns the pattern of a `needsListing` error, or null for any other error. */
 export const patternToList = (error: unknown): string | null =>
   error instanceof RedisError && error.message.startsWith(NEEDS_LISTING)
     ? JSON.parse(error.message.slice(NEEDS_LISTING.length))

@@ -1,4 +1,4 @@
-// Commands on hashes.
+// The Redis commands on hashes (HSET, HGET, HINCRBY and others). They run on keys that are loaded into a `Keyspace`.
 
 import { lookUpAll, namesIn } from './collections.ts';
 import { type Commands, MANY, onKey } from './command.ts';

@@ -1,4 +1,4 @@
-// Commands on keys of any type: existence, deletion, expiry, renaming and copying.
+// The Redis commands on keys of any type: existence, deletion, expiry, renaming and copying.
 import { type Command, type Commands, MANY, needing, onKey, onKeys, onTwoKeys } from './command.ts';
 import type { Head, Keyspace } from './keyspace.ts';
 import { integerOf, OK, RedisError, syntaxError } from './reply.ts';

@@ -1,5 +1,6 @@
-// The keys that one command or transaction works on: read before it runs, changed by it in memory, and written together
-// afterwards if they are still as they were read. So every command is atomic, whatever it does with its keys.
+// The in-memory view of the keys that Redis commands work on. The keys are read beforehand, commands change them here,
+// and the caller then writes all changes together if the keys are still as they were read. This makes every command and
+// transaction atomic.
 
 import { type Collections, copyOf, emptyCollection, sizeOf } from './collections.ts';
 import { wrongType } from './reply.ts';
@@ -18,7 +19,7 @@ export type Kind = keyof Values;
 
 export type StoredValue = { readonly [K in Kind]: { readonly kind: K; readonly value: Values[K] } }[Kind];
 
-/** What can be known of a key without its value. */
+/** A key's type and TTL, which are known without loading its value. */
 export interface Head {
   readonly stored: { readonly kind: Kind };
   /** The remaining TTL, or null if the key does not expire. */
@@ -37,7 +38,7 @@ export type Ttl = number | null | 'keep';
 interface Stored {
   readonly stored: StoredValue;
   readonly ttlMs: Ttl;
-  /** The instant from which `ttlMs` was computed. */
+  /** The absolute expiry time from which `ttlMs` was computed. */
   readonly endsAt?: number | undefined;
   /** The key, as it was read, whose content type, tags and `hold` the value keeps. Null for a replacement. */
   readonly source: string | null;
@@ -45,7 +46,7 @@ interface Stored {
 
 export type Change = { readonly type: 'delete' } | ({ readonly type: 'store' } & Stored);
 
-/** The run is void: load the values of these keys, and run again. */
+/** Thrown when a command needs keys that were not loaded. The caller must discard the run, load them and run again. */
 export class KeysNotLoaded extends Error {
   readonly keys: readonly string[];
 
@@ -71,18 +72,18 @@ const slotOf = (head: Head | null): Slot => ({
 /** What keys had before their first change since a checkpoint. */
 type Undo = Map<string, readonly [Slot | undefined, Change | undefined]>;
 
-/** Call one of the two, and for nested checkpoints the inner one first. */
+/** Call either `rollBack` or `release`. End nested checkpoints from the inside out. */
 export interface Checkpoint {
   /** Takes back all changes since the checkpoint. */
   rollBack(): void;
-  /** Keeps them, and frees the values that they replaced. */
+  /** Keeps the changes, and frees the values that they replaced. */
   release(): void;
 }
 
 const WRITE_STEPS = 20;
 
 export class Keyspace {
-  /** Epoch ms, for commands that name an instant. */
+  /** In epoch ms, for commands that take or return an absolute time. */
   readonly nowMs: number;
   /** From 0 to below 1, for commands that choose members at random. */
   random: () => number;
@@ -93,7 +94,7 @@ export class Keyspace {
   addedStringBytes = 0;
   /** Net growth of all collections. */
   addedMembers = 0;
-  /** Of all commands and scripts that have run over it. */
+  /** Counts the work of all commands and scripts that have run on this keyspace. */
   readonly work: WorkMeter;
   readonly #slots = new Map<string, Slot>();
   /** Collections that neither a checkpoint nor a second key refers to, so that commands may modify them in place. */
@@ -155,7 +156,7 @@ export class Keyspace {
     return head ?? null;
   }
 
-  /** Of any kind. Null if there is no such key. */
+  /** Returns the value, whatever its type, or null if there is no such key. */
   value(key: string): StoredValue | null {
     const head = this.entry(key);
     if (head === null || hasValue(head)) return head?.stored ?? null;
@@ -211,8 +212,8 @@ export class Keyspace {
   }
 
   /**
-   * False if there is no such key. A lifetime that is over deletes it. The value is written again, so that other commands
-   * notice: some decide by the lifetime.
+   * Sets the TTL, or deletes the key if the TTL is not positive. Returns false if there is no such key. The value is
+   * written again so that concurrent commands notice, because some depend on the TTL.
    */
   expire(key: string, ttlMs: number | null, endsAt?: number): boolean {
     if (ttlMs !== null && ttlMs <= 0) return this.remove(key);
@@ -228,7 +229,7 @@ export class Keyspace {
     return this.entry(key) === null ? null : key;
   }
 
-  /** Empty hashes, sets and lists do not exist. */
+  /** Storing an empty collection deletes the key, as in Redis. */
   #store(key: string, given: Stored): void {
     const { stored, ttlMs, endsAt, source } = given;
     const { kind, value } = stored;

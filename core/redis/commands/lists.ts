@@ -1,4 +1,4 @@
-// Commands on lists.
+// The Redis commands on lists (LPUSH, LPOP, LRANGE and others). They run on keys that are loaded into a `Keyspace`.
 
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -15,7 +15,7 @@ import {
 import { rangeOf } from './strings.ts';
 import { moveSteps, type Sliced, spreadSteps } from './work.ts';
 
-/** Arguments of one call of `unshift`, which has them on the stack. */
+/** The most items passed to one call of `unshift`, because arguments take stack space. */
 const UNSHIFTED_MAX = 1_000;
 
 const listAt = (space: Keyspace, key: string) => space.read('list', key) ?? [];

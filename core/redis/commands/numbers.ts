@@ -1,4 +1,4 @@
-// Formats and adds floating-point numbers as Redis does.
+// Formats and adds floating-point numbers as Redis does, for sorted set scores, INCRBYFLOAT and HINCRBYFLOAT.
 
 /** What `floatText` costs. */
 export const floatTextSteps = (value: number): number => (Number.isSafeInteger(value) ? 4 : 50);
@@ -11,7 +11,7 @@ export function floatText(value: number): string {
   // JavaScript writes a number with a few decimal places the same way.
   const usual = String(value);
   if (/^-?\d+\.\d{1,6}$/.test(usual)) return usual;
-  // What fits into 64 bits; beyond that Redis writes exponents, as does this.
+  // Redis writes integers of this size in full, and uses exponents only for larger ones.
   if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return BigInt(value).toString();
   const [mantissa = '', exponentText = ''] = Math.abs(value).toExponential().split('e');
   const digits = mantissa.replace('.', '');
@@ -28,7 +28,7 @@ export function floatText(value: number): string {
 }
 
 const DECIMALS = 17;
-/** Of decimal exponents, so that a short text cannot make a number of a million digits. */
+/** Limits decimal exponents, so that a short text cannot make a number of a million digits. */
 const EXPONENT_MAX = 308;
 
 /** What `decimalSum` costs. */

@@ -1,5 +1,5 @@
-// The patterns of SCAN and KEYS: "*", "?", "[a-c]", "[^x]", and "\" before a character that stands for itself. They are read
-// as they are matched, so a long one takes no memory.
+// Glob matching for Redis SCAN and KEYS: "*", "?", "[a-c]", "[^x]", and "\" to escape a character. Patterns are
+// interpreted while matching, not compiled, so a long one takes no extra memory.
 import { KEY_MAX_BYTES } from '../../entry-rules.ts';
 import type { Sliced, WorkMeter } from './work.ts';
 
@@ -7,7 +7,7 @@ const [STAR, ANY, OPEN, CLOSE, NOT, DASH, ESCAPE] = [...'*?[]^-\\'].map((char) =
 
 const TEXT_STEPS = 3;
 const CHARACTERS_PER_STEP = 2;
-/** Characters of the pattern are paid for in portions. */
+/** The matcher pauses to charge its work after reading about this many characters of the pattern. */
 const UNPAID_MAX = 4_096;
 
 /** The texts that match. O(text × pattern) at worst, all of which is charged. */
@@ -26,7 +26,7 @@ export function* matching(work: WorkMeter, pattern: string, texts: Iterable<stri
   return found;
 }
 
-/** What every key that matches begins with. */
+/** Returns the literal prefix with which every matching key begins. */
 export function literalPrefix(pattern: string): string {
   return /^[^*?[\\]*/.exec(pattern.slice(0, KEY_MAX_BYTES))?.[0] ?? '';
 }
@@ -38,7 +38,7 @@ class Match {
   readonly #text: string;
   #inPattern = 0;
   #inText = 0;
-  /** Where to go on if what follows the last "*" does not match: it takes one character more. */
+  /** Where to backtrack to if what follows the last "*" does not match. The "*" then consumes one more character. */
   #afterStar = -1;
   #starEnd = 0;
 
@@ -47,7 +47,7 @@ class Match {
     this.#text = text;
   }
 
-  /** Null if the result is still open. */
+  /** Matches a bounded portion. Returns whether the text matches, or null if it must be called again. */
   advance(): boolean | null {
     const [pattern, text] = [this.#pattern, this.#text];
     for (this.read = 0; this.read < UNPAID_MAX; this.read += 2) {
@@ -86,7 +86,7 @@ class Match {
     this.read += count;
   }
 
-  /** Reads the part of the pattern that stands for one character. */
+  /** Consumes the part of the pattern that stands for one character, and returns whether `char` matches it. */
   #takes(char: number): boolean {
     const pattern = this.#pattern;
     const first = pattern.charCodeAt(this.#inPattern++);

@@ -1,4 +1,4 @@
-// The members that HRANDFIELD, SRANDMEMBER and SPOP choose.
+// Chooses random members of a collection for the Redis commands HRANDFIELD, SRANDMEMBER and SPOP.
 
 import { RedisError } from './reply.ts';
 import type { Sliced, WorkMeter } from './work.ts';

@@ -1,5 +1,5 @@
-// The replies and errors of Redis commands. Texts are binary strings: one character for each byte, as Redis keys and
-// values are bytes.
+// The reply types and errors of Redis commands, independent of the wire protocol, and the parsing of numeric arguments.
+// All strings are binary, with one character for each byte, because Redis keys and values are bytes.
 import { floatText } from './numbers.ts';
 
 /** The message is sent to the client, which reads its first word as the error code. */
@@ -9,9 +9,9 @@ export class RedisError extends Error {}
 export type PlainReply =
   | null
   | number
-  /** A value. */
+  /** A RESP bulk string. */
   | string
-  /** A state such as "OK", which is no value. */
+  /** A RESP simple string, such as "OK". */
   | { readonly status: string }
   /** The error of one command in a transaction. */
   | { readonly error: string }
@@ -20,11 +20,11 @@ export type PlainReply =
 export type Reply =
   | Exclude<PlainReply, readonly PlainReply[]>
   | { readonly score: number }
-  /** Null in place of a list, for which RESP 2 has a form of its own. */
+  /** A null array, which RESP 2 encodes differently from a null string. */
   | { readonly absent: 'list' }
-  /** Names and values in turn. */
+  /** A RESP 3 map, as alternating names and values. */
   | { readonly pairs: readonly Reply[] }
-  /** Without an order. */
+  /** A RESP 3 set. */
   | { readonly members: readonly string[] }
   /** Related values, such as members with their scores. */
   | { readonly tuples: readonly (readonly Reply[])[] }
@@ -41,7 +41,7 @@ export function plainReply(reply: Reply): PlainReply {
   return 'status' in reply || 'error' in reply ? reply : reply.map(plainReply);
 }
 
-/** Several times as fast as `flat`. */
+/** Flattens one level, several times as fast as `flat`. */
 export function flattened(tuples: readonly (readonly Reply[])[]): Reply[] {
   const parts: Reply[] = [];
   for (const tuple of tuples) for (const part of tuple) parts.push(part);
@@ -61,7 +61,8 @@ export const notPositive = () => new RedisError('ERR value is out of range, must
 
 /** Throws for what Redis does not take as an integer, and for integers that JSON clients could not read exactly. */
 export function integerOf(text: string | undefined): number {
-  // A regular expression would first join the pieces of a long string that APPEND has built.
+  // The length is checked first, because a regular expression would flatten a long V8 rope string that APPEND has
+  // built.
   const isInteger = text !== undefined && text.length <= 17 && /^(0|-?[1-9]\d{0,15})$/.test(text);
   const value = isInteger ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(value)) throw notAnInteger();
@@ -79,7 +80,7 @@ export function boundOf(text: string | undefined): number {
   return Number(value);
 }
 
-/** As in Redis. Exact sums of longer numbers would take long. */
+/** The limit is that of Redis. Exact sums of longer numbers would be slow. */
 const FLOAT_LENGTH_MAX = 5 * 1024;
 
 export function floatOf(text: string | undefined, message = 'ERR value is not a valid float'): number {

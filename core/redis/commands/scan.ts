@@ -1,4 +1,5 @@
-// HSCAN, SSCAN and ZSCAN: the members of one key that match a pattern. They come all at once, as from Redis for small keys.
+// The Redis commands HSCAN, SSCAN and ZSCAN, and the option parsing that they share with SCAN. They return all matching
+// members of a key in one page, as Redis does for small keys.
 
 import { lookUpAll } from './collections.ts';
 import { type Command, MANY, onKey } from './command.ts';
@@ -14,7 +15,7 @@ export interface ScanOptions {
   readonly count: number;
   /** TYPE of SCAN: only keys that hold this kind. */
   readonly kind: string | null;
-  /** NOVALUES of HSCAN. */
+  /** False if HSCAN was given NOVALUES. */
   readonly hasValues: boolean;
 }
 

@@ -7,7 +7,7 @@ export type Scores = ReadonlyMap<string, number>;
 
 interface Order {
   sorted: Scored[];
-  /** The members that were written since, with the score under which `sorted` has them. */
+  /** The members written since the last sort, each with its old score in `sorted`, or undefined if it is new. */
   readonly stale: Map<string, number | undefined>;
 }
 

@@ -1,4 +1,4 @@
-// Commands that need no key, and are still allowed in a transaction.
+// The Redis commands that use no key but are allowed in a transaction, such as PING, ECHO and TIME.
 import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { OK, type Reply } from './reply.ts';
@@ -21,7 +21,7 @@ export const SERVER_COMMANDS: Commands = {
     const timeUs = space.timeUs();
     return [String(Math.floor(timeUs / 1_000_000)), String(timeUs % 1_000_000)];
   }),
-  /** Within a transaction, which ends the watch in any case. */
+  /** This runs only within a transaction, which ends the watch anyway, so it has nothing to do. */
   UNWATCH: withoutKeys(0, 0, () => OK),
   COMMAND: withoutKeys(0, MANY, () => []),
 };

@@ -1,4 +1,4 @@
-// Commands on sets.
+// The Redis commands on sets (SADD, SMEMBERS, SUNION and others). They run on keys that are loaded into a `Keyspace`.
 
 import { lookUpAll, namesIn } from './collections.ts';
 import { type Command, type Commands, countedKeys, MANY, onKey, onKeys, onTwoKeys } from './command.ts';
@@ -45,7 +45,7 @@ const difference: Combine = function* (work, first, others) {
   return result;
 };
 
-/** A new set. A key that is named again and again counts once. */
+/** Returns a new set. A key that is named repeatedly counts once. */
 function combine(space: Keyspace, how: Combine, keys: readonly string[]): Sliced<Members> {
   const [first = NONE, ...others] = keys.map((key) => space.read('set', key) ?? NONE);
   return how(space.work, first, new Set(others));

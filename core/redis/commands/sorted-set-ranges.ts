@@ -1,4 +1,5 @@
-// Commands on ranges of sorted sets: by rank, by score, or lexicographically.
+// The Redis commands on ranges of sorted sets (ZRANGE, ZCOUNT, ZREMRANGEBYSCORE and others): by rank, by score, or
+// lexicographically.
 
 import { type Command, type Commands, MANY, onKey, onTwoKeys } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -31,7 +32,7 @@ interface Selection {
   readonly end: number;
 }
 
-/** `(5` leaves 5 out. */
+/** Parses score bounds. A leading "(" makes a bound exclusive. */
 function scoreBounds(from: string, to: string): Bounds {
   const message = 'ERR min or max is not a float';
   const [[least, isAbove], [most, isBelow]] = [from, to].map((bound) =>
@@ -43,7 +44,9 @@ function scoreBounds(from: string, to: string): Bounds {
   ];
 }
 
-/** `[a` and `(a` are with and without a; `-` and `+` are before and behind all. */
+/**
+ * Parses lexicographic bounds: "[" is inclusive, "(" is exclusive, and "-" and "+" are below and above every member.
+ */
 function lexBounds(from: string, to: string): Bounds {
   for (const bound of [from, to]) {
     if (!/^([[(]|[-+]$)/.test(bound)) throw new RedisError('ERR min or max not valid string range item');

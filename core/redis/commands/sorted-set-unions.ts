@@ -1,4 +1,5 @@
-// Commands that make one sorted set of several; plain sets count as sorted ones with the score 1.
+// The Redis commands ZUNION, ZINTER and ZDIFF, and their STORE variants. A plain set counts as a sorted set whose
+// scores are all 1.
 
 import { type Command, type Commands, countedKeys, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -11,7 +12,7 @@ type Input = Scores | ReadonlySet<string>;
 type SetOperation = 'union' | 'inter' | 'diff';
 
 const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
-  // Infinities that cancel each other count as nothing.
+  // The sum of opposite infinities is 0.
   SUM: (a, b) => (Number.isNaN(a + b) ? 0 : a + b),
   MIN: Math.min,
   MAX: Math.max,
@@ -69,7 +70,7 @@ function* combine(
   const subtracted = new Set<Input>();
   for (const [at, set] of sets.entries()) {
     const add = (member: string) => {
-      // Infinity times 0 counts as nothing.
+      // Infinity times 0 is 0.
       const score = ('get' in set ? (set.get(member) ?? 0) : 1) * (weights[at] ?? 1) || 0;
       const before = result.get(member);
       result.set(member, before === undefined ? score : aggregate(before, score));

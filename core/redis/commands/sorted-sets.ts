@@ -1,4 +1,5 @@
-// Commands on sorted sets, besides those on ranges (sorted-set-ranges.ts) and on several sets (sorted-set-unions.ts).
+// The Redis commands on sorted sets (ZADD, ZSCORE, ZRANK and others), except those on ranges (sorted-set-ranges.ts) and
+// on several sets (sorted-set-unions.ts).
 
 import { lookUpAll } from './collections.ts';
 import { type Command, type Commands, MANY, onKey } from './command.ts';

@@ -1,4 +1,5 @@
-// Commands on strings and counters.
+// The Redis commands on strings and counters (GET, SET, APPEND, INCR and others). They run on keys that are loaded into
+// a `Keyspace`.
 import { type Commands, MANY, type Need, needing, onKey, onKeys } from './command.ts';
 import type { Keyspace, StoredValue } from './keyspace.ts';
 import { decimalSum, decimalSumSteps } from './numbers.ts';
@@ -13,7 +14,7 @@ import {
   wrongArguments,
 } from './reply.ts';
 
-/** Most bytes of a value. */
+/** The maximum size of a value. */
 export const VALUE_BYTES_MAX = 25 * 1024 * 1024;
 
 const text = (value: string) => ({ kind: 'string', value }) as const;
@@ -23,7 +24,7 @@ const LIFETIMES: Readonly<Record<string, number>> = { EX: 1_000, PX: 1, EXAT: 1_
 
 interface SetOptions {
   readonly flags: ReadonlySet<string>;
-  /** Such as `EX 10`. */
+  /** The TTL option and its argument, such as `EX 10`. */
   readonly lifetime: readonly [word: string, given: string] | null;
 }
 
@@ -46,7 +47,7 @@ function setOptions(words: readonly string[], known: readonly string[]): SetOpti
   return { flags, lifetime };
 }
 
-/** The TTL is 0 or less for an instant that is over. */
+/** The TTL is 0 or less for an absolute time in the past. */
 function lifetimeIn(
   [word, given]: readonly [string, string],
   space: Keyspace,
@@ -91,7 +92,7 @@ function getex(space: Keyspace, [key = '', ...words]: readonly string[]): Reply 
   return value;
 }
 
-/** A counter keeps its lifetime. */
+/** Increments a counter and keeps its TTL. */
 export function add(space: Keyspace, key: string, by: number): number {
   const before = space.read('string', key);
   const sum = (before === null ? 0 : integerOf(before)) + by;
@@ -134,7 +135,7 @@ function addFloat(space: Keyspace, [key = '', by = '']: readonly string[]): Repl
   return sum;
 }
 
-/** Strings that the runtime holds in pieces, which it joins when a part of them is read. */
+/** Values that V8 holds as rope strings, which it flattens when a part of them is read. */
 const inPieces = new WeakSet<StoredValue>();
 
 function writePieces(space: Keyspace, key: string, value: string): number {
@@ -144,14 +145,16 @@ function writePieces(space: Keyspace, key: string, value: string): number {
   return value.length;
 }
 
-/** For a command that slices the string. */
+/** Reads a string that the command will slice, and charges for flattening it if it is a rope. */
 function readJoined(space: Keyspace, key: string): string {
   const [value, stored] = [space.read('string', key) ?? '', space.value(key)];
   if (stored !== null && inPieces.delete(stored)) space.work.spend(value.length >> 7);
   return value;
 }
 
-/** A slice keeps the whole string in memory, and a transaction can slice many versions of one. */
+/**
+ * Copies a slice. Otherwise it would keep the whole string in memory, and a transaction can slice many versions of one.
+ */
 const detached = (slice: string): string => ` ${slice}`.slice(1);
 
 export const STRING_COMMANDS: Commands = {

@@ -1,4 +1,4 @@
-// Checks the encoding of a binary string without decoding it.
+// Checks that a binary string (one character for each byte), such as a Redis key, is valid UTF-8, without decoding it.
 
 /** RFC 3629, section 4. */
 const UTF8 =

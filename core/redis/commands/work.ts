@@ -1,5 +1,6 @@
-// The work of commands, transactions and scripts, counted in steps of about 20 ns. Workers have no clock that advances
-// during a computation, and a count gives the same result on every machine.
+// Meters the CPU work of Redis commands, transactions and scripts in steps of about 20 ns, to limit it and to let other
+// requests run in between. Workers have no clock that advances during a computation, and a count gives the same result
+// on every machine.
 import { RedisError } from './reply.ts';
 
 /** After this much work, other requests should get a turn. */
@@ -26,7 +27,7 @@ export class WorkLimitError extends RedisError {
 }
 
 export class WorkMeter {
-  /** A running script has a budget of its own, which pays for its commands. */
+  /** While a script runs, steps are charged to this function instead, because the script has its own budget. */
   payer: ((steps: number) => void) | null = null;
   #spent = 0;
   #limit = Number.POSITIVE_INFINITY;

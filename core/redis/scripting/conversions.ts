@@ -1,4 +1,5 @@
-// Replies as Lua values and back, by the rules of Redis for scripts that speak RESP2.
+// Converts Redis replies to Lua values (for `redis.call`) and Lua values to replies (for a script's result), by Redis's
+// rules for RESP2.
 import { allocate, chargeString, checkNesting, spend, unsupported } from '../../lua/budget.ts';
 import { untilNul } from '../../lua/library/arguments.ts';
 import { toInt64 } from '../../lua/number-text.ts';

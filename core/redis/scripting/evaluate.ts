@@ -1,5 +1,6 @@
-// Runs a script over a keyspace. An error of the script is its reply, and its earlier writes stay, as in Redis. Where Redis
-// would have gone on (a limit, something unsupported), a RedisError is thrown and nothing stays.
+// Runs a Lua script for Redis EVAL on a keyspace. If the script raises an error, that is its reply and its earlier
+// writes stay, as in Redis. If it fails where Redis would have continued (a limit, an unsupported feature), a
+// RedisError is thrown and its writes are rolled back.
 import { Abort, chargeString, resetBudget, STEPS_MAX, spend, stepsUsed } from '../../lua/budget.ts';
 import { CHUNK, invoke, LuaError, unwind } from '../../lua/calls.ts';
 import { display } from '../../lua/library/base.ts';
@@ -71,7 +72,7 @@ function run({ program, sha }: Script, { keys, args }: ScriptCall): Reply {
     const { value, line } = error;
     const text = value instanceof Table ? toText(value.get('err')) : `ERR ${toText(display(value))}`;
     const message = `${oneLine(chargeString(text ?? 'ERR unknown error'))} script: ${sha}, on @${CHUNK}:${line}.`;
-    // Redis may well know the command.
+    // Real Redis may support the command, so this throws, which rolls the script's writes back.
     if (text === UNKNOWN_COMMAND) throw new RedisError(message);
     return { error: message };
   }

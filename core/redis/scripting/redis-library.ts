@@ -1,4 +1,5 @@
-// The `redis` table of scripts.
+// The global `redis` table of Lua scripts: `redis.call` and `redis.pcall`, through which a script runs commands, and
+// its helper functions.
 import { chargeString, spend, unsupported } from '../../lua/budget.ts';
 import { LuaError } from '../../lua/calls.ts';
 import { type Args, untilNul } from '../../lua/library/arguments.ts';

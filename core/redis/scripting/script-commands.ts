@@ -1,4 +1,5 @@
-// The commands that one run of a script sends: which are allowed, what they cost, and which keys they lack.
+// Executes the commands that one run of a Lua script sends through `redis.call`. It checks that they are allowed,
+// charges the script's budget, and collects the keys that were not loaded so that the script can be rerun with them.
 import { Abort, allocate, spend } from '../../lua/budget.ts';
 import { commandNamed, hasCommand, isRead } from '../command-table.ts';
 import { argumentSteps, type Command, FAILURE_STEPS, runCommandAtOnce } from '../commands/command.ts';
@@ -27,8 +28,8 @@ const bytesIn = (args: readonly string[]): number => args.reduce((sum, { length 
 
 export class ScriptCommands {
   /**
-   * Keys that were not loaded. With any, the run is void. It goes on as if they were absent only to find more of them, so that
-   * a loop over a thousand keys does not take a thousand runs.
+   * Keys that were not loaded. If there are any, the run is discarded. It continues as if they were absent only to find
+   * more of them, so that a loop over a thousand keys does not take a thousand runs.
    */
   readonly missing = new Set<string>();
   /** The commands that were allowed, by their names as the script spells them. */
@@ -85,7 +86,8 @@ export class ScriptCommands {
     } catch (error) {
       if (!(error instanceof KeysNotLoaded)) throw error;
       spend(FAILURE_STEPS);
-      // A key that was computed from a guess must not get the script refused.
+      // After a missing key, later keys may be computed from wrong data, so an invalid one must not get the script
+      // rejected.
       const isGuess = this.missing.size > 0;
       for (const key of error.keys) if (!isGuess || isValidKey(key)) this.missing.add(key);
       if (this.missing.size >= MISSING_MAX) throw new Abort('too many keys are missing');
@@ -93,7 +95,7 @@ export class ScriptCommands {
     }
   }
 
-  /** The command charges its steps itself. */
+  /** Runs a command and charges the script for the memory that it adds. The command charges its steps itself. */
   #metered(command: Command, args: readonly string[], keys: readonly string[]): Reply {
     const space = this.#space;
     const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
@@ -114,7 +116,7 @@ export class ScriptCommands {
     return reply;
   }
 
-  /** SCAN gives all keys at once. */
+  /** Serves KEYS and SCAN from the listings, adjusted for uncommitted writes. SCAN returns all keys in one page. */
   #list(name: string, args: readonly string[]): Reply {
     spend(argumentSteps(args));
     if (name === 'KEYS' ? args.length !== 1 : args.length === 0) return { error: WRONG_ARGUMENTS };

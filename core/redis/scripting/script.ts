@@ -1,4 +1,4 @@
-// The text of a script, compiled: its `#!lua` line, and a bounded cache of the results.
+// Compiles the text of a Redis Lua script, reads the flags of its `#!lua` line, and keeps the results in an LRU cache.
 
 import { LruMap } from '../../lru-map.ts';
 import { compile, type Program } from '../../lua/compile.ts';
@@ -14,7 +14,7 @@ const CACHE_BYTES_MAX = 2 * SCRIPT_BYTES_MAX;
 const ENTRY_BYTES = 64;
 const COMPILE_STEPS_PER_BYTE = 20;
 
-/** The last is of Upstash. Only the first has a meaning here. */
+/** The accepted flags. Only the first has an effect here; the last is an Upstash extension. */
 const FLAGS = [
   'no-writes',
   'allow-oom',
@@ -42,7 +42,7 @@ export function scriptOf(given: string, work?: WorkMeter): Script {
   const known = compiled.get(given);
   if (known) return known;
   work?.spend(COMPILE_STEPS_PER_BYTE * given.length);
-  // An argument is a slice, which would keep all that was received with it in memory.
+  // Copies the text. The argument is a slice, which would keep all that was received with it in memory.
   const text: string = JSON.parse(JSON.stringify(given));
   const flags = flagsOf(text);
   try {

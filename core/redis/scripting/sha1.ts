@@ -1,4 +1,5 @@
-// SHA-1 (RFC 3174) of a binary string. Web Crypto is asynchronous, and a script cannot wait.
+// Synchronous SHA-1 (RFC 3174) of a binary string, for the ids of Redis scripts and `redis.sha1hex`. Web Crypto is
+// asynchronous, and a script cannot wait.
 
 const INITIAL = [0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0];
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));

@@ -1,6 +1,6 @@
-// Determines since which op a key has been absent, so that a client can verify that it was not created and deleted in
-// between. A write leaves a row, and removing the row leaves a tombstone, which stays until the fill floor has passed
-// it.
+// Determines since which op (log index) a key has been absent, so that a conditional write can verify that the key was
+// not created and deleted in between. A write leaves a row, and removing the row leaves a tombstone. Tombstones are
+// kept only after the op `fillFloor`, so nothing is known before it.
 import { readRowHead, readTombstone } from '../state/overlay.ts';
 import type { Step } from '../state/step.ts';
 

@@ -43,7 +43,7 @@ export function checkAtomic(
   return { failure: null, grownBy: keptBytes - step.state.head.kvKeptBytes };
 }
 
-/** Why the write would fail, and by how much the kept data would grow. */
+/** Returns why the write would fail, if it would, and by how much the non-evictable data would grow. */
 function checkWrite(
   step: Step,
   point: ApplyPoint,

@@ -1,11 +1,12 @@
-// Applies changes of the staleness bound, which are replicated through the log.
+// Applies changes of the staleness bound: how out of date a bounded read, or an edge's cached copy, may be. Changes go
+// through the log, and a larger old bound is remembered until the replies given under it have expired.
 
 import type { Command, CommandResult } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
 
-/** The bound for bounded reads of what is applied here. */
+/** The staleness bound in force at this replica's applied state. */
 export function boundMsOf({ head, limits }: ReplicaState): number {
   return head.boundMs === 0 ? limits.boundMs : head.boundMs;
 }

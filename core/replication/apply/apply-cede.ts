@@ -1,6 +1,6 @@
-// Applies `cede`: during resharding, a group gives up the cached responses of the slots below `upTo`, before any shard
-// map routes them to another group. From then on purges of those URLs go there, so this group must never serve or store
-// them again. The rows stay for downloads in progress.
+// Applies `cede`: during resharding, a replica group gives up the cached responses of the hash slots below `upTo`,
+// before any shard map routes them to another group. From then on purges of those URLs go there, so this group must
+// never serve or store them again. The rows stay for downloads in progress.
 import { CEDED, cededUpTo, hasCeded } from '../state/ceded.ts';
 import { marksOfPurge } from '../state/change-marks.ts';
 import type { Command, CommandResult } from '../state/commands.ts';
@@ -19,7 +19,10 @@ export function applyCede(step: Step, point: ApplyPoint, upTo: number): CommandR
   return { type: 'done' };
 }
 
-/** Purges by tag, by prefix and of everything go to old and new groups alike. */
+/**
+ * Whether the command fills or purges a URL that was ceded. Purges by tag, by prefix and of everything go to old and
+ * new groups alike.
+ */
 export function isForCededKey(step: Step, command: Command): boolean {
   if (command.type === 'fill') return hasCeded(step, command.key);
   return command.type === 'purge' && command.selector.type === 'url' && hasCeded(step, command.selector.key);

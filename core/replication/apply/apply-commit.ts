@@ -72,7 +72,10 @@ export function applySettle(
   return { type: 'settled', parts: decided?.parts ?? null };
 }
 
-/** The sender knows that no intent of these attempts is left to commit. A record stays while a `commit` could still count. */
+/**
+ * Deletes the outcome records of attempts that no participant still has to commit. A record stays while a repeated
+ * `commit` could still take effect.
+ */
 export function applyForget(
   step: Step,
   point: ApplyPoint,

@@ -1,7 +1,7 @@
-// Applies cache fills. A response fetched from the origin is stored only if its key was not written or purged since the
-// fetch began, which the fill token records. Acceptance depends on the token and on replicated state alone, never on
-// who holds a lease. (Nishtala et al. 2013 §3.2.1 uses leases against stale sets: there memory decides, here the log
-// does.)
+// Applies cache fills: commands that store a response fetched from the origin. It is stored only if its key was not
+// written or purged since the fetch began; the fill token records that log position. Acceptance depends on the token
+// and on replicated state alone, never on who holds a lease. (Nishtala et al. 2013 §3.2.1 uses leases against stale
+// sets: there memory decides, here the log does.)
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, FillRefusal } from '../state/commands.ts';

@@ -1,6 +1,7 @@
-// Applies the commands of a handover (resharding): a closed target group imports pages from its source groups and then
-// opens; the sources are sealed meanwhile. The resize driver may repeat any command, or send it long after another
-// driver has replaced it.
+// Applies the commands of a handover, the migration of key-value data during resharding. A new target group, still
+// closed to clients, imports pages (`take`) from the source groups and then opens; the sources are sealed (they reject
+// clients) before the last page. The resize driver may repeat any command, or send it long after another driver has
+// replaced it.
 
 import type { CarriedEntry, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';

@@ -71,7 +71,7 @@ function liveRowWithValue(step: Step, key: string, t: number): Row | undefined {
   return readRows(step.state.overlay, step.store, key).find(({ variant }) => variant === '');
 }
 
-/** null if the body is not an integer in this form. */
+/** Returns null unless the body is a safe decimal integer without leading zeros or a plus sign. */
 export function parseStoredInteger(body: Body): number | null {
   if (body.type !== 'inline' || bodyBytes(body) > INTEGER_BYTES_MAX) return null;
   const text = String.fromCharCode(...body.bytes);

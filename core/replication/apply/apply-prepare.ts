@@ -1,5 +1,6 @@
-// Two-phase commit at a participant. `prepare` checks the writes like an atomic command and stores them as an intent.
-// `finish` applies or discards them. The rows cannot change in between, so both compute the same results.
+// Two-phase commit at a participant shard. `prepare` checks the writes like an atomic command and stores them as an
+// intent, which locks their keys; `finish` applies or discards them. The rows cannot change in between, so both compute
+// the same results.
 import { chunksOf, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
 import type { Command, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
@@ -72,7 +73,10 @@ export function applyPrepare(step: Step, point: ApplyPoint, command: Prepare): C
 /** The rows of such a part are persisted soon. Several parts would fill the overlays of all replicas at the same op. */
 const LARGE_PART_KEYS = 200;
 
-/** An intent of another op than the committed one comes from a prepare that arrived twice. */
+/**
+ * Removes the intent, and applies its writes if it is the committed one. An intent from any other op comes from a
+ * prepare that arrived twice, and is discarded.
+ */
 export function applyFinish(
   step: Step,
   point: ApplyPoint,

@@ -1,6 +1,7 @@
-// Applies purges and garbage-collects their stamps. A purge writes one stamp for its scope and touches no row. From
-// then on, older rows are unusable (hard) or stale (soft), and fills whose fetch began before the stamp are refused. A
-// hard purge of one URL removes its few rows at once instead, and leaves a tombstone.
+// Applies purges and garbage-collects their stamps. A purge writes one stamp (its log position) for its scope, such as
+// a tag or prefix, and touches no row. From then on, older rows are unusable (hard) or stale (soft), and fills whose
+// fetch began before the stamp are refused. A hard purge of one URL removes its few rows at once instead, and leaves a
+// tombstone.
 //
 // Exactly once: the stamp's row also remembers the request ids of its purges. So a purge costs one row, without another
 // one (two, with the index) in the table of request ids. They are deleted with the stamp, after ten minutes at the
@@ -64,7 +65,10 @@ export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command
   return { type: 'purged' };
 }
 
-/** Never beyond the fill floor: fills with tokens that still count must find the stamps. */
+/**
+ * Deletes purge stamps up to `upTo`, but never beyond the fill floor: fills whose tokens are still valid must find the
+ * stamps.
+ */
 export function applyFloor(
   step: Step,
   point: ApplyPoint,

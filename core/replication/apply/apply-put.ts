@@ -1,4 +1,5 @@
-// Applies puts, and evaluates the conditions that puts and deletes may carry.
+// Applies key-value puts at a replica. Also has the checks that other writes share: conditions (compare-and-set) and
+// the limit on "kept" data, the entries that are never evicted.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
@@ -58,8 +59,8 @@ export function expiryOf(
 type Expiry = Pick<RowHead, 'expireAt' | 'isHeld'>;
 
 /**
- * Kept data is never evicted, so its total is limited here. Other data is always stored: if all of it takes too much
- * space, some is evicted.
+ * Whether storing the row would take the non-evictable data over its limit. Other data is always stored: if all of it
+ * takes too much space, some is evicted.
  */
 export function wouldExceedCapacity(step: Step, row: KeptRow): boolean {
   if (!isKvEntryKey(row.key) || !isKept(row)) return false;
@@ -76,7 +77,7 @@ export function keptBytesOf(step: Step, address: Pick<RowHead, 'key' | 'variant'
   return old !== undefined && isKept(old) ? old.bytes : 0;
 }
 
-/** The result if the condition does not hold; null if it holds. */
+/** Returns the `condition-failed` result, or null if the condition holds. */
 export function conditionFailure(
   step: Step,
   { key, condition }: Pick<EntryWrite, 'key' | 'condition'>,

@@ -1,4 +1,5 @@
-// Applies a readmission: from here on the replica's new storage counts, and an older one does not.
+// Applies a readmission, which lets a replica that lost its storage vote again. Each storage of a replica has an
+// incarnation number: from here on the new one counts toward quorums, and older ones are fenced.
 
 import type { Command, CommandResult } from '../state/commands.ts';
 import { incarnationOf } from '../state/incarnations.ts';

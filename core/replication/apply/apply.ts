@@ -1,6 +1,7 @@
-// The replicated state machine. Committed commands take effect here and nowhere else, in op order, in the same way on
-// every replica. So an outcome may depend only on replicated state and the entry's logged time, never on a clock, the
-// order of arrival, or the primary's memory. Changes go to the overlay and into the rolling state hash.
+// The replicated state machine. Committed commands take effect here and nowhere else, in log order, in the same way on
+// every replica. So an outcome may depend only on replicated state and the entry's timestamp (its "logged time"), never
+// on a clock, the order of arrival, or the primary's memory. Changes go to the overlay (the in-memory write buffer) and
+// into the rolling state hash.
 
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import { assert } from '../state/assert.ts';

@@ -30,7 +30,10 @@ export function isInDedupeWindow(row: DedupeRow, op: number, t: number): boolean
   return t - row.t <= DEDUPE_TTL_MS || op - row.op <= DEDUPE_OPS;
 }
 
-/** Writes that remove what is no longer needed. They must come after the `applied` record of the same step. */
+/**
+ * Compacts the log in memory, and returns the storage writes that delete what is no longer needed. They must come after
+ * the `applied` record of the same step.
+ */
 export function compactAndSweep(step: Step): Write[] {
   const { state } = step;
   const { head } = state;

@@ -1,4 +1,5 @@
-// All changes of rows go through here, so that totals, expiry and the state hash always follow.
+// Stores and removes a replica's rows (key-value entries and cached responses) and tombstones. Every applied command
+// goes through here, so that size totals, the next expiry and the state hash stay in step with the rows.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { INLINE_BYTES_MAX, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { mixHash } from '../state/digest.ts';

@@ -1,5 +1,5 @@
-// Garbage collection of chunks that no row, intent or log entry references. Each replica sweeps independently, because
-// no outcome depends on them.
+// Garbage collection of chunks (the pieces in which large values are stored) that no row, prepared transaction or log
+// entry references. Each replica sweeps independently, because no command's result depends on unused chunks.
 
 import { chunksOf } from '../state/body-chunks.ts';
 import { CHUNK_TTL_MS } from '../state/limits.ts';

@@ -1,5 +1,6 @@
-// Log replication at a backup replica: check that the prepare continues the log, write what is new, and report how far
-// the logs agree. Sources: Liskov & Cowling 2012 §4.1; Ongaro & Ousterhout 2014 §5.3 for the rules of the log.
+// Log replication at a backup replica (a follower; unrelated to backup files). It checks that the primary's `prepare`
+// message continues the log, writes what is new, and reports how far the logs agree. Sources: Liskov & Cowling 2012
+// §4.1; Ongaro & Ousterhout 2014 §5.3 for the rules of the log.
 import { applyCommitted } from '../apply/apply.ts';
 import { settleEcho } from '../reads/freshness.ts';
 import { installProgress } from '../recovery/install.ts';

@@ -1,6 +1,6 @@
-// A caller that cannot reach the primary may have a backup relay its request. That is worth trying only if the backup
-// has recently received a message from the primary. If no replica reaches the primary, a failover elects a new one
-// instead.
+// Decides whether a backup replica (follower) may relay a request to the primary, for a caller that cannot reach the
+// primary itself. That is worth trying only if the backup has recently received a message from the primary. If no
+// replica reaches the primary, a failover elects a new one instead.
 import { primaryOf } from '../state/quorum.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 

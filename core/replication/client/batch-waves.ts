@@ -1,10 +1,11 @@
-// The order within a batch of reads and writes: steps on the same key run in the given order, all others at once. A
-// wave is a set of steps that may run together. The usual batch is one wave, and so one log entry.
+// Splits a client's batch of key-value reads and writes into waves: sets of operations that may be sent together.
+// Operations on the same key run in the given order, all others at once. The usual batch is one wave, and so one log
+// entry.
 
 export interface BatchStep {
   readonly key: string;
   readonly isWrite: boolean;
-  /** The write names chunks. */
+  /** True if the write's value is large and was uploaded beforehand as chunks. */
   readonly isStaged?: boolean;
 }
 

@@ -1,7 +1,7 @@
-// Keeps session reads monotonic when slots move to another group. A backup of the old group may not know of the move,
-// and an edge with an old shard map would accept its reply. So a bookmark records the epoch in which slots last moved,
-// as the op of a pseudo group. Earlier releases treat that as a group that no longer exists. Before the first move
-// there is none.
+// Keeps session reads monotonic when resharding moves hash slots to another replica group. A backup of the old group
+// may not know of the move, and an edge with an old shard map would accept its reply. So a bookmark (session token)
+// records the map epoch in which slots last moved, if any have, as the op of a pseudo group. Earlier releases treat
+// that as a group that no longer exists.
 import { type Bookmark, mergeBookmarks } from './bookmark.ts';
 import { LINEARIZABLE, type ReadOptions } from './read-level.ts';
 
@@ -18,7 +18,7 @@ export function epochIn(bookmark: Bookmark): number {
   return bookmark[PSEUDO_GROUP]?.op ?? 0;
 }
 
-/** Whether slots have moved since the map. */
+/** Whether slots have moved since this map was current. `ownersSince` is the epoch of the last move. */
 export function isMapOutdated({ epoch }: Pick<MapOfGroups, 'epoch'>, ownersSince: number): boolean {
   return epoch < ownersSince;
 }

@@ -1,7 +1,8 @@
-// A bookmark (session token) records what a session has seen: the last op of each group it used. Clients send back the
-// last one they got, without reading it, and each response adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`,
-// joined by `.`, with group ids percent-encoded and numbers in base 36, so it is valid in a header field. A position's
-// mark follows its group as `!MARK`. Code that knows no marks takes that for a group that is gone, which is safe.
+// A bookmark (session token) records what a session has seen: the last op (log index) of each replica group it used, so
+// that later reads never go back in time. Clients send back the last one they got, without reading it, and each
+// response adds to it. Its text is `b1.` and then `GROUP~VIEW~OP`, joined by `.`, with group ids percent-encoded and
+// numbers in base 36, so it is valid in a header field. A position's mark follows its group as `!MARK`. Code that knows
+// no marks takes that for a group that is gone, which is safe.
 import type { LogPosition } from '../state/log-position.ts';
 
 export type Bookmark = Readonly<Record<string, LogPosition>>;

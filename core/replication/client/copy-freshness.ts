@@ -1,18 +1,18 @@
-// Decides how long an edge may serve cached copies within the staleness bound, both its own and those that other edges
-// stored. A copy that no known change affects (known-changes.ts) counts as read at the newest known position, and is as
-// fresh as the replies from there (group-freshness.ts).
+// Decides how long an edge may serve copies (shard entries cached in its memory, or by other edges in the data center's
+// cache) without exceeding the staleness bound. A copy that no known change affects (known-changes.ts) counts as read
+// at the newest known log position, and is as fresh as the shard's replies from there (group-freshness.ts).
 import type { CacheValidity } from '../state/client-requests.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { GroupFreshness } from './group-freshness.ts';
 import { KnownChanges } from './known-changes.ts';
 
-/** Where a copy was read. */
+/** The replica group and log position at which a copy was read. */
 export interface CopySource {
   readonly groupId: string;
   /** The logged time at that position, and the staleness bound that held. */
   readonly appliedT: number;
   readonly boundMs: number;
-  /** From `marksOfCopy`. Without them any change invalidates the copy. */
+  /** The copy's invalidation hashes, from `marksOfCopy`. Without them any change invalidates the copy. */
   readonly marks?: readonly number[] | undefined;
 }
 

@@ -1,4 +1,5 @@
-// What an edge knows of one group's changes: all of them over a contiguous range of the log, by their marks
+// An edge's record of which keys and purge scopes of one replica group have changed, so that it invalidates only the
+// cached copies that are affected. It has every change over a contiguous range of the log, as hashes called marks
 // (state/change-marks.ts). A reply that does not connect to the range starts a new one.
 import type { Change } from '../state/client-requests.ts';
 
@@ -37,7 +38,7 @@ export class KnownChanges {
     return this.#times.has(t);
   }
 
-  /** The list must connect. O(changes). */
+  /** Records the changes. The caller must have checked with `connectsAt` that they leave no gap. O(changes). */
   add(changes: readonly Change[]): void {
     for (const [t, mark] of changes) {
       this.#times.add(t);

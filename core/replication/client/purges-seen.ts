@@ -1,10 +1,11 @@
-// The newest purge in each group that was made through this isolate. After a purge, the next read through the same
-// isolate must show it, although replicas that serve bounded reads may learn of it later.
+// Remembers, for each replica group, the log position of the newest purge made through this isolate (read-your-writes
+// for purges). The next read through the same isolate must reflect it, although replicas that serve bounded reads may
+// learn of it later.
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 export interface PurgesSeen {
   record(groupId: string, viewstamp: Viewstamp): void;
-  /** null: none is known. */
+  /** Returns null if no purge is known. */
   lastIn(groupId: string): Viewstamp | null;
 }
 

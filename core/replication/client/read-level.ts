@@ -1,5 +1,5 @@
-// Read consistency levels, and what each requires of one group. A level is a guarantee to a session across groups. A
-// group knows only itself, so it gets only its own part of the client's bookmark.
+// Read consistency levels, and what each requires of one replica group. A level is a guarantee to a session across
+// groups. A group knows only itself, so it gets only its own part of the client's bookmark (session token).
 
 import type { ReadLevel } from '../state/client-requests.ts';
 import type { Viewstamp } from '../state/viewstamp.ts';

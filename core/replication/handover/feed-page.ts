@@ -1,5 +1,6 @@
-// Builds the pages of the change feed that a handover (resharding) copies: entries with their metadata, purges, request
-// ids, and a flag that nothing is left.
+// The source's side of a handover (the data migration of a resharding): builds the pages that are copied to the new
+// replica groups. A page has entries with their metadata, deletions, purges, request ids, and a flag that nothing is
+// left. If the copy falls behind the log, the page also asks to throttle writes.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { isInDedupeWindow } from '../apply/compaction.ts';
@@ -108,7 +109,7 @@ function carried({ state }: Step, row: Row, t: number): CarriedEntry {
   const { meta, body } = row.value;
   return {
     key,
-    // A stored body may be readable only in this turn.
+    // Read the bytes now, because a stored body may be readable only until the next await.
     value: { meta, body: body.type === 'inline' ? { type: 'inline', bytes: body.bytes } : body },
     tags,
     leftMs: expireAt === null ? null : expireAt - t,

@@ -1,6 +1,7 @@
-// A frozen replica: one whose data a shard reset may keep. Freezing is durable: the replica ignores other replicas and
-// never votes again. So it can apply its whole log, beyond its known commit, where confirmed writes may lie. From then
-// on it only finishes its open transactions as instructed, and serves its state.
+// Handles events at a frozen replica: a survivor in a group that has lost its majority, whose data a shard reset may
+// keep. Freezing is durable: the replica ignores other replicas and never votes again. So it can apply its whole log,
+// beyond its known commit, where acknowledged writes may lie. From then on it only finishes its open transactions as
+// instructed, and serves its state.
 
 import { applyCommitted } from '../apply/apply.ts';
 import { handlePage } from '../reads/pages.ts';

@@ -1,5 +1,6 @@
-// Handles the requests that the resize driver sends to a primary during a handover. No majority is consulted: what is
-// applied is committed, so a deposed primary only returns less, and the targets check the position of every page.
+// Handles the requests that the resize driver sends to a primary while it migrates data between shards (a handover):
+// pages to copy, chunks of large values, and import progress. No majority is consulted: what is applied is committed,
+// so a deposed primary only returns less, and the targets check the position of every page.
 import { INTAKE } from '../apply/apply-handover.ts';
 import { throttleWrites } from '../primary/write-throttle.ts';
 import { markChunksInUse } from '../state/body-chunks.ts';

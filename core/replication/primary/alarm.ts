@@ -1,5 +1,6 @@
-// Schedules the Durable Object's single alarm. Every due time follows from what is stored, so a replica that has
-// hibernated finds the same ones. A replica with nothing to free sets no alarm.
+// Schedules a replica's single Durable Object alarm, for expiry, garbage collection and other background work. Every
+// due time follows from what is stored, so a replica that has hibernated finds the same ones. A replica with nothing to
+// do sets no alarm, and a quiesced (idle) group wakes as rarely as possible.
 import { sweepDueAt } from '../apply/sweep-chunks.ts';
 import { toLocalTime } from '../state/group-time.ts';
 import type { ReplicaState } from '../state/replica-state.ts';

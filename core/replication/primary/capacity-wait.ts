@@ -50,7 +50,7 @@ function mayOverflow(step: Step, { pendingByOp }: PrimaryState, next: readonly P
   return head.kvKeptBytes + growth > limits.kvBytesMax;
 }
 
-/** What the command can add to the data that is never evicted. */
+/** An upper bound on the bytes that the command adds to the data that is never evicted. */
 function keptBytesAtMost(step: Step, command: Command): number {
   switch (command.type) {
     case 'put': {

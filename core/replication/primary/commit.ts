@@ -251,7 +251,10 @@ function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: numbe
   return first !== undefined && first.op !== op;
 }
 
-/** Only for a fill that this item has stored and that no other item of the entry has changed. */
+/**
+ * Returns what the edge needs to cache the response that it has just stored. Undefined unless this item is a fill that
+ * was stored, and that no other item of the entry has changed.
+ */
 function copyTerms({ state, store }: Step, command: Command, item: number): CacheValidity | undefined {
   const { appliedT, changedT } = state.head;
   if (command.type !== 'fill' || changedT === appliedT) return undefined;

@@ -1,7 +1,7 @@
-// Background garbage collection of purged rows, at the primary. A pass scans all rows and removes the purged ones
-// through the log; its last command deletes the stamps that are due (apply-purge.ts). When a pass is due follows from
-// the stamps and from the stored `MaintenanceRecord`, which also holds its cursor, so a pass resumes after a restart.
-// Without stamps there is no pass, and an idle group can quiesce.
+// Background garbage collection of purged rows, at the primary. A purge only writes a stamp (apply-purge.ts), so a
+// later pass scans all rows, in short turns, and removes the purged ones through the log; its last command deletes the
+// stamps that are due. When a pass is due follows from the stamps and from the stored `MaintenanceRecord`, which also
+// holds its cursor, so a pass resumes after a restart. Without stamps there is no pass, and an idle group can quiesce.
 import { armBatch, propose } from '../state/command-queue.ts';
 import { groupTime } from '../state/group-time.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
@@ -26,7 +26,7 @@ const FIRST_SCAN_DELAY_MS = 60_000;
 const PAUSE_MIN_MS = TOMBSTONE_TTL_MS + 1_000;
 /** However often a large shard is purged, passes read no more than 2,000 rows a second on average. */
 const PAUSE_MS_PER_ROW = 0.5;
-/** Leaves the object's thread to requests. */
+/** The pause between two turns of a pass, which leaves the object's thread to requests. */
 const TURN_PAUSE_MS = 20;
 /** A turn reads pages until its removals nearly fill a log entry, or it has scanned `SCANNED_MAX` rows. */
 const PAGE_ROWS = 64;

@@ -17,7 +17,10 @@ export function noOpDueT({ log }: ReplicaState, { mayHaveLeftovers }: PrimarySta
   return mayHaveLeftovers ? log.lastT + DEDUPE_TTL_MS + 1 : Infinity;
 }
 
-/** Call it for each applied op. Reads nothing. */
+/**
+ * Records that the op may have left tombstones or request ids to delete. Call it for each applied op. Reads nothing
+ * from the store.
+ */
 export function expectLeftovers({ overlay }: ReplicaState, primary: PrimaryState, op: number): void {
   primary.mayHaveLeftovers ||= overlay.tombstones.size > 0 || (op > DEDUPE_OPS && op % SPARE_OPS === 0);
 }

@@ -35,8 +35,8 @@ const EXPIRY_RETRY_MS = 5_000;
 const SCAN_EVERY_FILLS = 32;
 const SCAN_ROWS = 4 * SCAN_EVERY_FILLS;
 /**
- * Only a few more than were added, since a store writes new responses over removed ones. It must be more, or expired
- * ones would pile up.
+ * The most expired responses removed per scan: only a few more than were added, since a store writes new responses over
+ * removed ones. It must be more, or expired ones would pile up.
  */
 const EXPIRED_MAX = 1.5 * SCAN_EVERY_FILLS;
 
@@ -120,7 +120,7 @@ function expireResponses(step: Step, primary: PrimaryState): void {
   armBatch(step, primary);
 }
 
-/** Returns the last proposal. */
+/** Proposes the removal of the expired rows, and returns the last proposal. */
 function proposeExpiry(
   state: ReplicaState,
   primary: PrimaryState,
@@ -181,7 +181,10 @@ function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: num
   }
 }
 
-/** A quiesced primary has set its alarm for long after the next expiry, so it wakes for a moment to set it again. */
+/**
+ * Records that clients watch keys, so that entries are expired on time. A quiesced primary has set its alarm for long
+ * after the next expiry, so it wakes for a moment to set it again.
+ */
 export function expectWatchers(step: Step): void {
   const { state, store } = step;
   state.isWatched = true;

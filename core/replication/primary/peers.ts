@@ -42,7 +42,10 @@ export function isCaughtUp(state: ReplicaState, primary: PrimaryState, peer: Pee
   return peer.verified >= state.log.last.op && (peer.commit >= primary.announced || peer.isRead);
 }
 
-/** Returns false if the log no longer reaches back to where this backup is. */
+/**
+ * Sends the next entries. If the log no longer reaches back to where this backup is, has it install a snapshot instead
+ * and returns false.
+ */
 function sendPrepare(step: Step, primary: PrimaryState, peer: Peer): boolean {
   const { state, store, nowMs } = step;
   const prev = viewstampAt(state, store, peer.next - 1);

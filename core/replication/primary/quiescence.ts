@@ -18,7 +18,7 @@ import { isCaughtUp, pumpAll, pumpPeer } from './peers.ts';
 const RECHECK_MIN_MS = 60_000;
 const RECHECK_MAX_MS = 3_600_000;
 
-/** Does nothing if the replica is awake. */
+/** Wakes a quiesced replica and restarts its failure detector. Does nothing if the replica is awake. */
 export function wake(step: Step, isByAlarm = false): void {
   const { state, nowMs } = step;
   const { primary, failureDetector } = state;

@@ -54,7 +54,7 @@ export function settleBound({ state, nowMs }: Step): void {
   propose(primary, { type: 'boundSettled', since: head.boundSince });
 }
 
-/** Infinity: nothing has to settle, or that is already proposed. */
+/** When a lowered bound may be logged as settled; Infinity if there is none, or that is already proposed. */
 export function boundSettlesAt(state: ReplicaState, primary: PrimaryState): number {
   const { head, boundKnownAt } = state;
   if (boundKnownAt === null || head.boundMaxMs <= boundMsOf(state)) return Number.POSITIVE_INFINITY;

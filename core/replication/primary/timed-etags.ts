@@ -1,7 +1,8 @@
-// Decides when a group switches to etags made from logged time (etag.ts, fence.ts). Replicas that run older code would
-// make different etags, and refuse the command that switches. So while one of them is in contact, the group keeps the
-// old form. Otherwise the command is logged ahead of the first key-value write: a storage that was rolled back may be
-// from before it, and a single write without it would get a fencing token that is too low.
+// Upgrades a group from ETags made from the op (log index) to ETags made from the log timestamp (etag.ts, fence.ts).
+// Replicas that run older code would make different ETags, and refuse the command that switches. So while one of them
+// is in contact, the group keeps the old form. Otherwise the command is logged ahead of the first key-value write: a
+// storage that was rolled back may be from before it, and a single write without it would get a fencing token that is
+// too low.
 
 import { internalItem } from '../state/command-queue.ts';
 import type { Command } from '../state/commands.ts';
@@ -10,8 +11,8 @@ import type { PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 
 /**
- * Called before a log entry is made from the queue. Returns false if the queue must wait until the protocols of a
- * majority are known.
+ * Puts `timedEtags` at the head of the queue if the switch is due. Call it before a log entry is made. Returns false if
+ * the queue must wait until the protocols of a majority are known.
  */
 export function settleEtags(state: ReplicaState, primary: PrimaryState): boolean {
   const { head, protocols, identity, log } = state;

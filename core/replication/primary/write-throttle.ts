@@ -1,11 +1,11 @@
-// Write throttling. A handover that cannot keep up with a group's writes slows them down, and an export of several
-// groups pauses them for a moment. Both are only in the primary's memory: if the requester disappears, writes soon
-// return to full speed.
+// Write throttling at the primary. A resharding whose copy cannot keep up with a group's writes slows them down, and an
+// export of several groups pauses them for a moment to get a consistent snapshot. Both are only in the primary's
+// memory: if the requester disappears, writes soon return to full speed.
 import { isSealed } from '../state/gate.ts';
 import type { PrimaryState } from '../state/primary-state.ts';
 import { type Step, setTimer } from '../state/step.ts';
 
-/** Well below the time after which a caller suspects the primary. */
+/** The longest delay between log entries. It is well below the time after which a caller suspects the primary. */
 export const THROTTLE_MS_MAX = 500;
 /** How long throttling lasts after the last page that requested it. */
 const THROTTLE_TTL_MS = 2_000;
@@ -29,7 +29,10 @@ export function pauseWrites({ nowMs }: Step, primary: PrimaryState, ms: number):
   primary.pause = { since: nowMs, until: nowMs + ms };
 }
 
-/** Writes are refused as under a seal, not held: a transaction must be able to give up what it has locked elsewhere. */
+/**
+ * Whether writes are paused. They are rejected rather than held, because a transaction must be able to release what it
+ * has locked elsewhere.
+ */
 export function isPaused({ nowMs }: Step, { pause }: PrimaryState): boolean {
   return pause !== null && nowMs >= pause.since && nowMs < pause.until;
 }

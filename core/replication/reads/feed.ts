@@ -1,6 +1,7 @@
 // The change feed, for exports and resharding: all key-value entries of a group, page by page, while writes go on. It
-// scans the rows in key order and follows the log for the keys that it has passed. Applied in order, its items give the
-// group's entries as they were at the last page.
+// scans the rows in key order and follows the log for the keys that it has passed. A "mention" is one key or purge
+// scope that a log entry touches. Applied in order, the feed's items give the group's entries as they were at the last
+// page.
 //
 // The log comes first in each page, so the scan only sees the state at the cursor's op. Nothing is pinned: any replica
 // that is far enough can continue from a cursor, and one that no longer has the log for it starts over.
@@ -52,7 +53,10 @@ interface SentValue {
 export type FeedItem =
   /** Voids all earlier items. */
   | { readonly type: 'start' }
-  /** Inline bodies must be read in the turn of the page. `isChange`: the key may have come before. */
+  /**
+   * An entry. Its inline body must be read before the next await. `isChange` means that the key may have been sent
+   * before.
+   */
   | { readonly type: 'pair'; readonly row: Row; readonly isChange: boolean }
   /**
    * A chunk of the last entry's value. If that entry is replaced meanwhile, `gone` comes instead of its other chunks.
@@ -331,7 +335,7 @@ function mentionsOf(command: Command, item: number): Mention[] {
     case 'atomic':
     case 'commit':
       return command.writes.flatMap((write) => mentionsOf(write, item));
-    // Its rows have the op of the prepare.
+    // The rows that a `finish` writes have the op of the prepare, so they are emitted whatever their op.
     case 'finish':
       return command.keys.map((key) => ({ type: 'touch', key }));
     case 'expire':

@@ -53,12 +53,12 @@ export function markFreshAsOf(state: ReplicaState, at: number, latestT?: number)
   state.latestT = latestT ?? null;
 }
 
-/** null: unknown. If the clock went back, nothing counts as fresh. */
+/** Returns how stale this replica's state can be, or null if that is unknown, as after the clock went back. */
 export function ageMsOf({ freshAsOf }: ReplicaState, nowMs: number): number | null {
   return freshAsOf === null || nowMs < freshAsOf ? null : nowMs - freshAsOf;
 }
 
-/** The group's time is at most this; null = unknown. */
+/** Returns an upper bound on the group's time, or null if none is known. */
 export function latestTime(state: ReplicaState, nowMs: number): number | null {
   const { primary, latestT, head } = state;
   if (primary !== null) return primaryTime(state, nowMs);

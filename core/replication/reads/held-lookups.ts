@@ -1,6 +1,6 @@
-// Long polling for request coalescing: the primary holds a lookup while the fetch that it waits for has its lease, so
-// that edges need not poll. Holding only delays a read, so it changes nothing about what may be served. Held lookups
-// live in memory: if the replica fails, the caller retries.
+// Long polling for request coalescing: while another edge has the lease (cache lock) to fetch a response, the primary
+// holds lookups of that key, so that edges need not poll. Holding only delays a read, so it changes nothing about what
+// may be served. Held lookups live in memory: if the replica fails, the caller retries.
 
 import { type FillToken, fetchIdOf } from '../state/commands.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
@@ -46,8 +46,8 @@ export class HeldLookups {
   }
 
   /**
-   * Call it after each step, and at the time that it returns (Infinity: nothing is held). O(fetches + lookups
-   * released).
+   * Notifies the lookups whose lease has ended or whose hold has timed out. Call it after each step, and at the time
+   * that it returns (Infinity if nothing is held). O(fetches + lookups released).
    */
   releaseDue(replica: Replica, nowMs: number): number {
     let dueAt = Number.POSITIVE_INFINITY;

@@ -1,5 +1,6 @@
-// Refuses reads of data that a handover has moved, based on the state that the read would see. A replica that has not
-// applied the seal serves a state from before the handover, which is no older than the read's level allows.
+// Rejects reads of data that resharding has moved to another replica group, so that the edge fetches a newer shard map.
+// It decides by the state that the read would see: a replica that has not yet applied the seal (the command that closes
+// the old group) serves a state from before the move, which is no older than the read's consistency level allows.
 import { hasCeded } from '../state/ceded.ts';
 import type { ClientReply } from '../state/client-requests.ts';
 import { isClosed, isSealed } from '../state/gate.ts';
@@ -8,7 +9,7 @@ import type { Step } from '../state/step.ts';
 
 type Refusal = Extract<ClientReply, { type: 'not-ready' }>;
 
-/** Must be called in the same turn as the reply. Returns null if the group serves the read. O(1). */
+/** Returns null if the group serves the read. Call it with no await before the reply. O(1). */
 export function movedRefusal(step: Pick<Step, 'state' | 'store'>): Refusal | null {
   // Without a majority no seal can be lifted, and the entries must still be rescued.
   if (isSealed(step) && !isMajorityLost(step.state)) return { type: 'not-ready', reason: 'moved' };

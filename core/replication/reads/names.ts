@@ -14,7 +14,7 @@ export interface NamesQuery {
   readonly groupsOf: string | null;
   /** The page begins after this name; null = at the start. */
   readonly after: string | null;
-  /** Taken from a reply to a query with the same `after`. */
+  /** The key at which to continue an inconclusive search, from the reply to a query with the same `after`. */
   readonly resumeAt: string | null;
   readonly limit: number;
 }
@@ -104,7 +104,7 @@ export function namesPage(
   }
 }
 
-/** In the order of the keys. One search for each. */
+/** Yields each scope length that occurs in the store, in key order. Each costs one search. */
 function* scopeLengths(store: ReplicaStore): Generator<Pick<Run, 'start' | 'scopeLength'>> {
   for (let [row] = store.entriesFrom('k', 1); row !== undefined; ) {
     const scopeLength = kvScopeOf(row.key).length;

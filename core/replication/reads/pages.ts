@@ -1,5 +1,6 @@
-// Lists a namespace page by page, in the order of names: stored rows and rows that are only in memory, without expired
-// or purged ones. A page ends after a limited number of rows, even if it is empty, and reports how far it got.
+// Serves key listings at a replica: one page of a namespace, in the order of key names. It merges stored rows with
+// those that are only in memory, and leaves out expired or purged ones. A page ends after scanning a limited number of
+// rows, even if it is empty, and reports how far it got.
 
 import { isEntryUnder, nameOf } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';

@@ -1,5 +1,5 @@
-// Reads several key-value entries at once, all as of the same op. A read with their keys as its span comes first, in
-// the same turn.
+// Reads several key-value entries of one replica group at once, all as of the same op (log index). It checks no
+// consistency itself: the caller must first make a `read` request that names these keys, with no await in between.
 import { absentFrom } from '../apply/absence.ts';
 import type { Body } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
@@ -27,7 +27,7 @@ export type SeenEntry =
       readonly expireAt: number | null;
       readonly tags: readonly string[];
       readonly isHeld: boolean;
-      /** null: it did not fit. */
+      /** Null if the body did not fit into `bodyBytesMax`. */
       readonly body: Uint8Array | null;
       readonly bodyBytes: number;
     }

@@ -1,8 +1,9 @@
-// Serves reads at four consistency levels. A linearizable read waits at the primary for a confirm round that begins
-// after the read arrived. Any replica serves a bounded read if its state is fresh enough (freshness), and a session
-// read if that state also holds what the session has seen. A replica that cannot serve it redirects the caller to the
-// primary, which then confirms with a majority. The number of waiting reads and their time are limited. All levels but
-// `any` wait for an intent on their key, at the primary.
+// Serves reads at four consistency levels. A linearizable read waits at the primary for a confirm round (a leadership
+// check with a majority) that begins after the read arrived. Any replica serves a bounded read if its state is fresh
+// enough (freshness.ts), and a session read if that state also holds what the session has seen. A replica that cannot
+// serve it redirects the caller to the primary, which then confirms with a majority. The number of waiting reads and
+// their time are limited. All levels but `any` also wait, at the primary, while a prepared transaction (an intent)
+// locks their key.
 
 import { boundMsOf } from '../apply/apply-bound.ts';
 import { markChunksInUse } from '../state/body-chunks.ts';

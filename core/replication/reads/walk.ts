@@ -1,5 +1,6 @@
-// Walks through the entries of a namespace step by step, in the order of their keys on disk, which is the fastest. Each
-// step covers a span of keys, and the next one begins after it, so no entry comes twice and none is left out.
+// A cursor-based scan of a namespace's entries with their values, in the order of their keys on disk, which is the
+// fastest (pages.ts lists them by name instead). Each request covers a range of keys, and the next one begins after it,
+// so no entry comes twice and none is left out.
 
 import { isEntryUnder } from '../../sharding/entry-key.ts';
 import { compareTexts } from '../../sharding/text-order.ts';

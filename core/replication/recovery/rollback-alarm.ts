@@ -1,8 +1,8 @@
-// Detects a storage that was rolled back without notice, and fences it. Such a storage looks like any other, but its
-// replica would vote as if it had promised and verified less than it has. So every replica remembers, in memory, how
-// far each other one had come. A replica that boots greets the others, and they reply with how far it was before. This
-// is an alarm and not a guarantee: that knowledge is only in memory, and the replica does not wait for the replies. An
-// announced restore goes through the Directory.
+// Detects a storage that was rolled back without notice, and fences it (stops it from voting). Such a storage looks
+// like any other, but its replica would vote as if it had promised and verified less than it has. So every replica
+// remembers, in memory, how far each other one had come. A replica that boots greets the others, and they reply with
+// how far it was before. This is an alarm and not a guarantee: that knowledge is only in memory, and the replica does
+// not wait for the replies. An announced restore goes through the Directory.
 //
 // A primary that was rolled back would also log different entries at positions that its backups hold, and serve reads
 // from an old state. Their disks reveal that, whatever they remember: logged time distinguishes two entries at one
@@ -45,7 +45,7 @@ function vouchedFor(body: MessageBody): number | null {
   }
 }
 
-/** Call it at boot. */
+/** Asks the other replicas how far this one had come. Call it at boot. */
 export function sendHello(step: Step): void {
   const { memberId: replicaId, memberCount: replicaCount } = step.state.identity;
   for (let replica = 0; replica < replicaCount; replica++) {

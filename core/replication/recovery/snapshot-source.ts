@@ -45,8 +45,8 @@ export function handleSnapshotRequest(
 }
 
 /**
- * Only if the receiver lacks these ops, and only from a disk that shows exactly the applied state: a step cannot read
- * what it is about to write.
+ * Pins a snapshot at the applied op, if that has reached `atLeast`. Returns true only if it can be read out in this
+ * step; otherwise the overlay may have to be flushed first, since a step cannot read what it is about to write.
  */
 function tryBeginSnapshot(step: Step, to: number, atLeast: number): boolean {
   const { state, nowMs } = step;

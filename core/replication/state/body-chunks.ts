@@ -1,4 +1,6 @@
-// Chunks of large bodies. Commands and rows name them by their hashes.
+// A large value is stored as chunks, which commands and rows reference by content hash. This file stores chunks, lists
+// those that a command references, and tracks which are in use, so that garbage collection (apply/sweep-chunks.ts)
+// spares them.
 
 import type { Body, Command } from './commands.ts';
 import { updateMaintenance } from './maintenance-record.ts';
@@ -13,7 +15,7 @@ const IN_USE_MAX = 1_024;
 /** Most chunks of a log entry with several items. A backup must be able to collect them all between sweeps. */
 export const ENTRY_CHUNKS_MAX = IN_USE_MAX / 4;
 
-/** Larger bodies lie in chunks. */
+/** The largest body that is stored inline. Larger ones are stored as chunks. */
 export const INLINE_BYTES_MAX = 256 * 1024;
 
 export function storeChunk(step: Step, hash: string, bytes: Uint8Array): void {

@@ -1,5 +1,5 @@
-// The slots whose cached responses a group has permanently given up in resharding (apply/apply-cede.ts). Its key-value
-// entries are not affected.
+// Tracks the hash slots whose cached responses a replica group has permanently given up ("ceded") to other groups in
+// resharding, so that it refuses requests for them (apply/apply-cede.ts). Its key-value entries are not affected.
 import { isResponseKey } from '../../sharding/entry-key.ts';
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import { type RecordKind, readRecord } from './records.ts';

@@ -1,8 +1,9 @@
-// Change marks identify what a change affects, and what an edge's cached copy depends on. A copy is unaffected by a
-// change that has none of its marks. They are hashes: a collision only costs a lookup.
+// Marks are hashes of keys, tags and purge scopes, used to invalidate selectively what edges have cached from a shard.
+// Each change in the shard and each cached copy has a list of them, and a copy is unaffected by a change that has none
+// of its marks. A collision only costs a lookup.
 //
-// Edges compare marks that other releases have made, so their values must stay. A new kind of scope needs one that
-// older copies carry too.
+// Edges compare marks that other releases have made, so their values must not change. A new kind of purge scope must
+// also emit a mark that older releases attach to copies.
 import { hashKey } from '../../sharding/key-hash.ts';
 import type { PurgeSelector } from './commands.ts';
 import { scopeOf, scopesCovering } from './purge-scope.ts';

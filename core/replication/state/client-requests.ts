@@ -1,4 +1,6 @@
-// The requests that clients send to one replica, and its replies.
+// The requests that clients (edges and other Durable Objects) send to one replica of a shard, and its replies. An op is
+// an index in the replicated log, and "logged time" (`t`, `seenT` and the like) is the timestamp of a log entry. A
+// lease is the right to fetch a missing response from the origin, and an intent is the lock of a prepared transaction.
 
 import type {
   Command,
@@ -18,7 +20,7 @@ export type ClientRequest =
       readonly type: 'command';
       readonly reqId: string;
       readonly command: Command;
-      /** Only for a repeatable write in a batch. */
+      /** Set only for an idempotent write in a batch. */
       readonly place?: BatchPosition | undefined;
     }
   /** Reads all live rows of a key. With `lease`, a miss may get a lease in the same step. */
@@ -34,33 +36,40 @@ export type ClientRequest =
        * Identifies the requester across retries. If a reply with a lease was lost, the next one grants the same lease.
        */
       readonly asker?: string;
-      /** For a caller that keeps copies: the logged time of the newest change that it knows. */
+      /** Set by a caller that caches entries: the logged time of the newest change that it knows. */
       readonly seenT?: number | undefined;
       /** Default: only `key`. */
       readonly span?: ReadSpan | undefined;
     }
   /**
-   * For a caller that has read the rows in the same turn and found none to use. The requester's id works as for a read.
+   * Requests a lease. The caller has just read the rows, with no await in between, and found none to use. The
+   * requester's id works as for a read.
    */
   | { readonly type: 'lease'; readonly key: string; readonly asker?: string | undefined }
   /** Like `lease`, for a caller that neither shares its fetch nor waits for others: it gets a token and no lease. */
   | { readonly type: 'token'; readonly key: string }
-  /** One page of a namespace, for a caller whose read was served in the same turn. */
+  /** Lists one page of a namespace. It must follow a served `read`, with no await in between. */
   | ({ readonly type: 'page' } & PageQuery)
   /**
-   * The next entries of a namespace with their values, in the order of keys. The first step follows a read, as a page.
+   * Scans the next entries of a namespace with their values, in the order of keys. Like `page`, the first call must
+   * follow a `read`.
    */
   | ({ readonly type: 'walk' } & WalkQuery)
-  /** The fetch under this lease still runs. */
+  /** Extends the lease, because its fetch is still running. */
   | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
-  /** The fetch under this lease returned nothing that can be stored. `failedPool`: because that pool has failed. */
+  /**
+   * Ends the lease, because its fetch returned nothing that can be stored. `failedPool` is set if the cause was that
+   * pool's failure.
+   */
   | {
       readonly type: 'release';
       readonly key: string;
       readonly token: FillToken;
       readonly failedPool?: string | undefined;
     }
-  /** A chunk of a large body. It comes before the command that names it, and the caller has checked the hash. */
+  /**
+   * Uploads a chunk of a large body. It comes before the command that names it, and the caller has checked the hash.
+   */
   | { readonly type: 'stage'; readonly hash: string; readonly bytes: Uint8Array }
   | HandoverRequest
   /**
@@ -68,12 +77,15 @@ export type ClientRequest =
    * (primary/write-throttle.ts).
    */
   | { readonly type: 'pause'; readonly ms: number }
-  /** The staleness bound in the caller's configuration. */
+  /** Reports the staleness bound in the caller's configuration. */
   | ({ readonly type: 'bound' } & BoundUpdate)
-  /** The caller got no reply from the primary of this view. */
+  /** Reports that the caller got no reply from the primary of this view. */
   | { readonly type: 'suspect'; readonly view: number };
 
-/** From the driver of a handover (handover/requests). */
+/**
+ * Requests of the resize driver, which migrates data between groups (handover/requests.ts). `chunk` fetches part of a
+ * large value, and `intakes` queries a target's import progress.
+ */
 export type HandoverRequest =
   /**
    * Requests the next page to copy; a null `cursor` starts at the beginning. `paceMs` throttles writes: for a while,
@@ -82,9 +94,9 @@ export type HandoverRequest =
   | { readonly type: 'feed'; readonly cursor: string | null; readonly paceMs: number }
   | { readonly type: 'chunk'; readonly hash: string }
   | { readonly type: 'intakes' }
-  /** Sent to any replica, for a shard reset (handover/frozen.ts). */
+  /** Takes a surviving replica out of its group for a shard reset (handover/frozen.ts). */
   | { readonly type: 'freeze' }
-  /** Sent to a frozen replica, which logs and applies it alone. */
+  /** Resolves an open transaction at a frozen replica, which logs and applies the command alone. */
   | { readonly type: 'conclude'; readonly command: Extract<Command, { type: 'settle' | 'finish' }> };
 
 export interface Frozen {
@@ -99,7 +111,7 @@ export interface FeedReply {
   readonly page: HandoverPage;
   /** The pages up to this one are the group's present state. */
   readonly isCurrent: boolean;
-  /** Clients write, and the feed keeps up with them: it can afford to leave them the thread. */
+  /** True if clients are writing and the feed keeps up with them, so the copy can yield to their writes. */
   readonly isBesideWrites: boolean;
   readonly copiedBytes: number;
   readonly totalBytes: number;
@@ -109,9 +121,9 @@ export type HandoverReply =
   | FeedReply
   | Frozen
   | { readonly type: 'conclude'; readonly result: CommandResult }
-  /** null: it has been swept. */
+  /** `bytes` is null if the chunk has been garbage-collected. */
   | { readonly type: 'chunk'; readonly bytes: Uint8Array | null }
-  /** By the source's shard. */
+  /** The import progress, keyed by source shard. */
   | { readonly type: 'intakes'; readonly intakes: Readonly<Record<number, Intake>> };
 
 /**
@@ -120,7 +132,7 @@ export type HandoverReply =
  */
 export type ReadLevel = 'linearizable' | 'session' | 'bounded' | 'any';
 
-/** The entries that the caller reads in the turn of a read's reply. The read waits for their intents. */
+/** The entries that the caller will read synchronously after a read's reply. The read waits for their intents. */
 export type ReadSpan =
   /** `lockedBy`: the caller's own attempt, whose intents do not count. */
   | { readonly type: 'keys'; readonly keys: readonly string[]; readonly lockedBy?: string | undefined }
@@ -171,7 +183,7 @@ export interface LiveRow extends Row {
   readonly staleFrom: number | null;
 }
 
-/** What an edge needs to decide how long it may use cached copies from a group (copies.ts). */
+/** What an edge needs to decide how long it may serve entries that it has cached from a group (copies.ts). */
 export interface CacheValidity {
   /** Logged time of the last op that the reply reflects. */
   readonly appliedT: number;
@@ -199,7 +211,7 @@ export interface BoundUpdate {
   readonly since: number;
 }
 
-/** The position of a repeatable write in its batch. Its `reqId` identifies that position. */
+/** The position of an idempotent write in its batch. Its `reqId` identifies that position. */
 export interface BatchPosition {
   /** The id that the write would have if it were sent alone. */
   readonly aloneId: string;
@@ -216,7 +228,7 @@ export type ClientReply =
       readonly bookmark: LogPosition;
       /** The largest staleness bound of any reply that may not show this result yet. */
       readonly limitMs: number;
-      /** The request id was known, and this is its first result. */
+      /** True if the request id was seen before; `result` is then the original result. */
       readonly isRepeat?: boolean | undefined;
       /** Only for a fill that was stored: the caller may keep it like a row that it read here. */
       readonly copy?: CacheValidity | undefined;
@@ -244,7 +256,7 @@ export type ClientReply =
     }
   | {
       readonly type: 'pairs';
-      /** Their bodies must be read in the turn of the reply. */
+      /** Their bodies must be read before the next await. */
       readonly rows: readonly WalkedRow[];
       /** The rows are complete up to this entry key; null if there are no more. */
       readonly upTo: string | null;

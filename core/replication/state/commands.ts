@@ -1,5 +1,7 @@
-// The commands of the log. They are logged unevaluated: every condition is decided when the command is applied, in op
-// order, from replicated state and logged time only.
+// The commands of a shard's replicated log, and their results. Commands are logged unevaluated: every condition is
+// decided when the command is applied, in log order, from replicated state and the entry's timestamp (its "logged
+// time") only. An op is a log index, a fill stores a response fetched from the origin, and a handover migrates entries
+// during resharding.
 import type { Viewstamp } from './viewstamp.ts';
 
 /** The row's address. `key` decides the slot; `variant` distinguishes the rows of one key ('' for key-value data). */
@@ -30,7 +32,10 @@ export type Condition =
   | { readonly type: 'absentSince'; readonly groupId: string; readonly op: number }
   | { readonly type: 'etag'; readonly etags: readonly string[] };
 
-/** A miss gets it with a lease, and the fill returns it. `t` is the group's logged time. */
+/**
+ * The log position at which an origin fetch began. A miss gets it with a lease, and the fill returns it. `t` is the
+ * group's logged time.
+ */
 export interface FillToken extends Viewstamp {
   readonly groupId: string;
   readonly t: number;
@@ -150,7 +155,7 @@ export type TransactionCommand =
       readonly type: 'finish';
       /** The op of the prepare that the home has committed; null = none. */
       readonly committedOp: number | null;
-      /** What it changes, for those who follow the log. The primary fills them in. */
+      /** The keys that it changes, for readers of the log such as the change feed. The primary fills them in. */
       readonly keys: readonly string[];
     })
   | { readonly type: 'settle'; readonly attempt: string; readonly home: TransactionHome }
@@ -242,7 +247,7 @@ interface Written {
 export type CommandResult =
   | ({ readonly type: 'stored'; readonly created: boolean; readonly etag: string } & Written)
   | { readonly type: 'deleted'; readonly existed: boolean }
-  /** null: there was no such entry. */
+  /** `etag` is null if there was no such entry. */
   | ({ readonly type: 'touched'; readonly etag: string | null } & Written)
   | ({ readonly type: 'incremented'; readonly value: number; readonly etag: string } & Written)
   /** Nothing changed: the stored value is not a decimal integer, or the sum would not be a safe integer. */
@@ -250,27 +255,27 @@ export type CommandResult =
   | { readonly type: 'out-of-range'; readonly etag: string | null }
   | { readonly type: 'condition-failed'; readonly etag: string | null }
   | { readonly type: 'full' }
-  /** Of an atomic command: each write's own result, in order. */
+  /** The result of an atomic command: each write's own result, in order. */
   | { readonly type: 'all-done'; readonly results: readonly CommandResult[] }
   /** Nothing was changed, because of the write at this index. */
   | { readonly type: 'none-done'; readonly at: number; readonly result: CommandResult }
   /** The command met an intent. Nothing was done, and no request id remembers this. */
   | { readonly type: 'busy' }
-  /** Of a prepare. If a write fails, its result is `none-done`. */
+  /** A participant's yes vote. If a write would fail, the result of the prepare is `none-done` instead. */
   | { readonly type: 'prepared'; readonly op: number; readonly results: readonly CommandResult[] }
   | { readonly type: 'contended' }
   | {
       readonly type: 'decided';
       /** This attempt is the one that took effect. */
       readonly isCommitted: boolean;
-      /** Of the request; null = it has none yet. */
+      /** The result of the client's request; null if it has none yet. */
       readonly result: CommandResult | null;
       readonly isRepeat: boolean;
       readonly t: number;
     }
-  /** `parts`: those that are committed; null = the attempt is aborted. */
+  /** `parts` are the committed participants; null if the attempt is aborted. */
   | { readonly type: 'settled'; readonly parts: readonly PreparedPart[] | null }
-  /** `op`: of the intent that has ended; null = there was none. */
+  /** `op` is the log index of the intent that has ended; null if there was none. */
   | { readonly type: 'finished'; readonly op: number | null }
   | { readonly type: 'filled' }
   | { readonly type: 'fill-refused'; readonly reason: FillRefusal }

@@ -1,6 +1,6 @@
-// The effects that the runtime executes for a step, in order: at most one `persist`, which comes first and is one
-// transaction, then the others. The runtime's output gate holds sends and replies back until the transaction is durable
-// (rules R0, R0b).
+// The effects that the runtime executes for a step (a replica's handling of one event), in order: at most one
+// `persist`, which comes first and is one transaction, then the others. The Durable Object's output gate holds sends
+// and replies back until the transaction is durable (rules R0, R0b).
 import type { ClientReply } from './client-requests.ts';
 import type { Message, TimerName } from './messages.ts';
 import type { Write } from './store.ts';

@@ -1,8 +1,8 @@
-// The etag of a row encodes where it was written: view, logged time and index among the entry's items. So no two writes
-// of a group share one, and it gives the write's fencing token (fence). Rows from before the group's `timedEtags`
-// command keep the etag that they had, with the op instead of the time. A shard after a reset, or a storage that was
-// rolled back, reaches the same ops again, so there is also a mark made from the group and the time of the write. An
-// entry that was handed over keeps the etag that it had.
+// Computes the ETag of a row, which encodes where in the log it was written: view, log timestamp and index among the
+// entry's items. So no two writes of a group share one, and it gives the write's fencing token (fence). Rows from
+// before the group's `timedEtags` command keep the etag that they had, with the op instead of the time. A shard after a
+// reset, or a storage that was rolled back, reaches the same ops again, so there is also a mark made from the group and
+// the time of the write. An entry that was handed over keeps the etag that it had.
 //
 // Edges that know no timed etags take the time for an op that is too large: they give no token, not a low one.
 import { mixHash } from './digest.ts';

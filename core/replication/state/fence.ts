@@ -33,7 +33,7 @@ export function isSuccessor(groupId: string): boolean {
   return groupId.endsWith(SUCCESSOR_SUFFIX);
 }
 
-/** Ids without one belong to first groups, or to groups of version 0.1.0. */
+/** Reads the generation from a group id. Ids without one belong to first groups, or to groups of version 0.1.0. */
 export function generationOf(groupId: string): number {
   const count = /^m([0-9a-z]+)-/.exec(groupId)?.[1];
   return count === undefined ? 0 : Number.parseInt(count, 36);

@@ -1,12 +1,12 @@
-// Whether a group serves clients during resharding. A group that takes entries over is closed from its creation until
-// `open`. One that gives them up is sealed, by an attempt that may still be cancelled. So at most one group serves a
-// key at any time.
+// Tracks whether a replica group serves clients during resharding. A target group is closed from its creation until the
+// `open` command. A source group is sealed (it rejects clients) by a cutover attempt, which may still be cancelled. So
+// at most one group serves a key at any time.
 import { isSuccessor } from './fence.ts';
 import { type RecordKind, readRecord } from './records.ts';
 import type { Step } from './step.ts';
 
 export interface Seal {
-  /** 0: not sealed. */
+  /** The cutover attempt that has sealed the group; 0 if it is not sealed. */
   readonly attempt: number;
   /** Attempts up to this one are cancelled, and their seals are refused for ever. */
   readonly lifted: number;
@@ -34,7 +34,10 @@ export function isRetired(group: Group): boolean {
   return sealOf(group).isRetired === true || group.state.maintenance.isFrozen === true;
 }
 
-/** The id decides, because a backup that has applied nothing yet must not report entries as absent either. */
+/**
+ * Whether this is a target group that has not opened yet. The group id marks a target, because a backup that has
+ * applied nothing yet must not report entries as absent either.
+ */
 export function isClosed(group: Group): boolean {
   return isSuccessor(group.state.identity.groupId) && readRecord(group, OPEN) === undefined;
 }

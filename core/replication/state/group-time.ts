@@ -55,7 +55,7 @@ export function receiveTime({ state, nowMs }: Step, t: number): void {
   clock.isKnown = true;
 }
 
-/** Written along with other writes, never alone. */
+/** Adds the clock offset to the step's writes if it has changed by a second or more. */
 export function persistTimeOffset({ state, writes }: Step): void {
   const { clock } = state;
   if (Math.abs(clock.aheadMs - clock.storedMs) < STORED_FROM_MS) return;

@@ -6,7 +6,7 @@ import type { AppliedHead, ReplicaStore } from './store.ts';
 
 const READ_BYTES = 1024 * 1024;
 
-/** O(items). */
+/** Returns the `readmit` commands of a log entry. O(items). */
 export function readmissionsOf({ op, items }: LogEntry): LoggedReadmission[] {
   return items.flatMap(({ command }) => {
     if (command.type !== 'readmit') return [];
@@ -15,7 +15,7 @@ export function readmissionsOf({ op, items }: LogEntry): LoggedReadmission[] {
   });
 }
 
-/** Reads them from the store at boot. O(items that are logged and not applied). */
+/** Reads the readmissions that are logged but not applied from the store, at boot. O(their entries' items). */
 export function unappliedReadmissions(
   store: ReplicaStore,
   applied: number,

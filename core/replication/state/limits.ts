@@ -120,7 +120,7 @@ export const NEAR_CAPACITY_RATIO = 0.6;
 
 export const DEFAULT_LIMITS: ReplicaLimits = {
   kvBytesMax: 1024 * MIB,
-  // The configuration gives it.
+  // The configuration sets this limit.
   httpBytesMax: Infinity,
   storageBytesMax: 8_000_000_000,
   variantsMax: 16,

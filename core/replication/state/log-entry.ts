@@ -1,4 +1,5 @@
-// The log's entries, the commands in them, and the position of a command.
+// Types for the entries of a shard's replicated log. An entry has an op (its log index), the view (term) in which it
+// was created, a timestamp, and a batch of commands as its items.
 import type { Command } from './commands.ts';
 import type { Viewstamp } from './viewstamp.ts';
 

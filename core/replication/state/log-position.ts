@@ -1,5 +1,6 @@
-// A log position as clients keep it. A storage that is rolled back reaches the same views and ops again with different
-// entries, but at different times. So a position has a mark made from its entry's logged time.
+// A position in a shard's log as clients keep it, for example in a bookmark (session token). A storage that is rolled
+// back reaches the same view and op (log index) again with different entries, but at different times. So a position
+// also has a mark, a few digits of its entry's timestamp.
 import type { AppliedHead } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
@@ -8,7 +9,7 @@ export interface LogPosition extends Viewstamp {
   readonly mark?: number;
 }
 
-/** A mark has so many digits in base 36. A bookmark has one for each group, and must fit a header. */
+/** The length of a mark in base 36. A bookmark has one for each group, and must fit into a header. */
 const MARK_DIGITS = 4;
 
 export function markOf(t: number): number {

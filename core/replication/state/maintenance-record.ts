@@ -1,5 +1,6 @@
-// What a replica stores about its maintenance work, so that hibernation and restarts neither delay nor repeat it. It is
-// the replica's own: it decides when work is proposed or done, never what an op does, and is not part of a snapshot.
+// What a replica stores about its garbage collection of chunks and purged rows, so that hibernation and restarts
+// neither delay nor repeat it; also whether the replica is frozen. The record is not replicated: it decides when work
+// is proposed or done, never what a command does, and is not part of a snapshot.
 import type { Viewstamp } from './viewstamp.ts';
 
 /** One scan of all rows for purged ones (primary/discard.ts). */

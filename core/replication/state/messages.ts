@@ -53,7 +53,7 @@ export function protocolOf(body: MessageBody): number {
   }
 }
 
-/** Also for a caller's header: a primary must not log what it cannot apply. */
+/** The protocol that these commands need. Callers send it too, because a primary must not log what it cannot apply. */
 export function protocolOfCommands(commands: readonly Command[]): number {
   return commands.reduce(
     (protocol, command) => Math.max(protocol, protocolOfCommand(command)),

@@ -121,7 +121,7 @@ export function trimTail(state: ReplicaState): void {
   tail.splice(0, tail.length - keep);
 }
 
-/** undefined: it is not in memory. */
+/** Returns the entry if it is in the in-memory tail of the log. */
 export function inTail(state: ReplicaState, op: number): TailEntry | undefined {
   const first = state.log.tail[0]?.entry.op;
   return first === undefined ? undefined : state.log.tail[op - first];

@@ -1,7 +1,7 @@
-// The overlay is a write-back buffer of the changes that are applied but not yet persisted. Every read checks it first,
-// then in the store. The primary replies as soon as an op commits, and its rows are persisted with a later batch; after
-// a crash they are derived again from the log. A row that changes several times is persisted once, so rows that are
-// only added or replaced can wait. Its size is checked after every step.
+// The overlay is a replica's write-back buffer of the changes that are applied but not yet persisted. Every read checks
+// it first, then the store. The primary replies as soon as an op commits, and its rows are persisted with a later
+// batch; after a crash they are derived again from the log. A row that changes several times is persisted once, so rows
+// that are only added or replaced can wait. Its size is checked after every step.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { RowAddress } from './commands.ts';
 import { newestStamp, stampExpiresAt } from './purge-scope.ts';
@@ -32,7 +32,7 @@ export interface Overlay {
   readonly invalidations: Map<string, Invalidation>;
   /** By kind, then id; null = removed. */
   readonly records: Map<string, Map<string, object | null>>;
-  /** Stored invalidations that are gone. */
+  /** The range of stored invalidations (purge stamps) that have been deleted. */
   forgotten: DeletedInvalidations | null;
   floor: Viewstamp | null;
   /** Ops applied since the last flush, even those without effect. */
@@ -96,7 +96,7 @@ export function setInvalidation(overlay: Overlay, row: Invalidation): void {
   overlay.changes += 1;
 }
 
-/** `gone` must reach at least as far as the value before. */
+/** Deletes the invalidations in the range `gone`, which must reach at least as far as the previous one. */
 export function deleteInvalidations(overlay: Overlay, gone: DeletedInvalidations): void {
   overlay.forgotten = gone;
   overlay.isOverdue = true;

@@ -1,7 +1,7 @@
-// The scope of a purge is a string that names what the purge covers. Its stamps are stored under that string: one row
-// for each scope and shard, however many entries it covers. A purge reads no entry. Instead, every use of a row looks
-// up the scopes that cover it: its URL, each prefix of the URL that ends with a segment, each of its tags, its
-// namespace.
+// The scope of a purge is a string that names what the purge covers. Its stamps (the log positions of the newest hard
+// and soft purge) are stored under that string: one row for each scope and shard, however many entries it covers. A
+// purge reads no entry. Instead, every use of a row looks up the scopes that cover it: its URL, each prefix of the URL
+// that ends with a segment, each of its tags, its namespace.
 //
 // `all`, `prefix`, `url` and `response-tag` cover only HTTP entries, `namespace` only key-value entries, and `tag`
 // both. There is no index from tags to rows: it would cost one more written row for each tag of each entry, and another
@@ -48,7 +48,9 @@ export function kindOfScope(scope: string): ScopeKind {
 /** Covers all key-value entries. Valid only within a carried scope. */
 export const EVERY_KV_ENTRY = 'namespace:';
 
-/** Covers only entries that were taken from this source. No tag or namespace has a comma. */
+/**
+ * Narrows a scope to the entries that resharding has imported from this source shard. No tag or namespace has a comma.
+ */
 export function carriedScope(scope: string, source: number): string {
   return `${scope},${source}`;
 }
@@ -98,7 +100,7 @@ export function stampExpiresAt({ hard, soft }: Invalidation): number {
   return Math.max(hardUntil, softUntil);
 }
 
-/** There is always one: an invalidation without a stamp is not kept. */
+/** Returns the newer of the hard and the soft stamp. An invalidation always has at least one. */
 export function newestStamp({ scope, hard, soft }: Invalidation): PurgeStamp {
   const newest = hard !== null && (soft === null || isNewer(hard, soft)) ? hard : soft;
   if (newest === null) throw new Error(`The invalidation "${scope}" has no stamp`);

@@ -1,5 +1,6 @@
-// Records: replicated state that is not a row, such as a group's seal or the intents of open transactions. A group has few,
-// so stores keep them all in memory. Only `apply` changes them. They are persisted and sent in snapshots like rows.
+// Reads and writes records: replicated state other than key-value entries and cached responses, such as resharding
+// progress or prepared transactions. A group has few, so stores keep them all in memory. Only applied commands change
+// them. They are persisted and sent in snapshots like rows.
 import type { Overlay } from './overlay.ts';
 import type { GroupRecord, ReplicaStore } from './store.ts';
 

@@ -1,5 +1,6 @@
-// Whether a row may be used, by a command or a reader: it must not have expired, and no purge that covers it may be
-// newer.
+// Decides whether a stored row (a key-value entry or cached response) is live, expired or purged. Purges and expiry
+// remove rows only later, so every command and read checks this: a row must not have expired, and no hard purge that
+// covers it may be newer. A soft purge only makes a response stale.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { ScopeKind } from './commands.ts';
 import { SOFT_PURGE_TTL_MS } from './limits.ts';

@@ -1,6 +1,7 @@
-// How many bytes things count for in limits and totals: close to what they take, the same on every replica, and cheap
-// to compute. A character counts as one byte, and takes up to three in a row and six in a log entry. So whatever a
-// client can make long must count here, or no limit keeps it within Cloudflare's 2 MB a row and 32 MiB a message.
+// Estimates the sizes of rows, commands and log entries for a replica's limits and totals: close to the real size, the
+// same on every replica, and cheap to compute. A character counts as one byte, although it takes up to three in a row
+// and six in a log entry. So whatever a client can make long must count here, or no limit keeps it within Cloudflare's
+// 2 MB a row and 32 MiB a message.
 import type {
   Body,
   CarriedRequest,

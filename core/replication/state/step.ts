@@ -1,5 +1,5 @@
-// The context of one step of the replica: it collects what the step writes and sends. `finishStep` turns that into
-// effects.
+// The context of one step, in which a replica handles one event synchronously. It collects the storage writes,
+// messages, replies and timers that the step produces; `finishStep` turns them into effects for the runtime to execute.
 
 import type { ClientReply } from './client-requests.ts';
 import type { Effect } from './effects.ts';

@@ -103,8 +103,8 @@ export interface DedupeRow {
   readonly op: number;
   readonly t: number;
   /**
-   * The slot that the command concerns, so that a group which takes slots over can know their requests. Absent: of
-   * version 0.1.0, or of no one slot.
+   * The slot that the command concerns, so that a group which takes slots over can know their requests. Absent in rows
+   * of version 0.1.0, and if the command has no single slot.
    */
   readonly slot?: number;
 }
@@ -204,7 +204,7 @@ export interface ReplicaStore {
   rowHead(address: RowAddress): RowHead | undefined;
   /** All rows under a key, by variant in code-unit order. */
   rowHeads(key: string): RowHead[];
-  /** The same with their values. */
+  /** Like `rowHeads`, with the rows' values. */
   rows(key: string): Row[];
   tombstone(key: string): Tombstone | undefined;
   hasTombstones(): boolean;
@@ -234,7 +234,7 @@ export interface ReplicaStore {
   newestChunkAt(): number | null;
   /** Key-value rows with `expireAt <= t`, soonest first. */
   expired(t: number, limit: number): RowHead[];
-  /** The same after a cursor in the order of expiry, then key. */
+  /** Like `expired`, but continues after a cursor, in the order of expiry, then key. */
   expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[];
   /** The least `expireAt > afterT` of any key-value row, or null. */
   nextExpiry(afterT: number): number | null;
@@ -271,7 +271,9 @@ export interface ReplicaStore {
    * of code points (core/sharding/text-order).
    */
   entriesAfter(namespace: string, prefix: string, after: string | null, limit: number): KvRowHead[];
-  /** The same in the order of the entries' keys, of which `after` is one. Stores do this faster. */
+  /**
+   * Like `entriesAfter`, but in the order of the entries' full keys, of which `after` is one. Stores do this faster.
+   */
   entriesByKey(walk: EntryWalk): WalkedRow[];
   /** Up to `limit` key-value rows of any namespace with keys from `from` on, in the order of the keys. */
   entriesFrom(from: string, limit: number): RowHead[];

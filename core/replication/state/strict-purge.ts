@@ -1,7 +1,7 @@
-// When a committed purge is strict: no reader at any level but `any` can still see what was there before. A read shows
-// everything committed longer ago than the bound, by the reader's clock. The rates of two clocks differ by 1 % each at
-// most, and a reply travels for a moment. So it is enough to wait a little longer than the bound, by one clock, without
-// a break.
+// Computes how long a strict purge waits after its commit, until no reader at any consistency level but `any` can still
+// see what was purged. A read shows everything committed longer ago than the staleness bound, by the reader's clock.
+// The rates of two clocks differ by 1 % each at most, and a reply travels for a moment. So it is enough to wait a
+// little longer than the bound, by one clock, without a break.
 
 /** The largest ratio of the rates of two clocks that drift by 1 % in opposite directions: 1.01 / 0.99. */
 const DRIFT = 1.021;

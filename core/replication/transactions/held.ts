@@ -1,9 +1,10 @@
-// The primary does not log a command that would meet an intent: it holds it until the intent's `finish` is queued. So the
-// writes of a key keep their order, and callers need not poll. Only timing is decided here: `apply` checks again.
+// The primary's lock wait queue. It does not log a command that conflicts with an intent (the key locks of a prepared
+// cross-shard transaction): it holds it until the intent's `finish` is queued. So the writes of a key keep their order,
+// and callers need not poll. Only timing is decided here: `apply` checks again.
 //
 // Nobody starves. Plain writes and reads go before prepares, so they wait only for intents that exist when they come.
-// Prepares go by the age of their transaction. A prepare may wait only if the transaction's other intents come earlier in
-// an order that all edges share (core/transactions/transact), so no two wait for each other.
+// Prepares go by the age of their transaction. A prepare may wait only if the transaction's other intents come earlier
+// in an order that all edges share (core/transactions/transact), so no two wait for each other.
 import type { ClientReply } from '../state/client-requests.ts';
 import { type Command, type Prepare, writesOf } from '../state/commands.ts';
 import { appliedPosition } from '../state/log-position.ts';

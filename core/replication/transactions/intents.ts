@@ -1,5 +1,6 @@
-// Intents: what a group has promised to write for a transaction that is not decided yet. An intent locks its keys, also
-// those that the transaction only checks, from its `prepare` to its `finish`. Nothing changes these rows meanwhile.
+// Intents: what a replica group has promised to write, in two-phase commit, for a cross-shard transaction that is not
+// decided yet. An intent locks its keys, also those that the transaction only checks, from its `prepare` to its
+// `finish`. This file stores intents and finds the commands and reads that conflict with them.
 import { isEntryUnder, namespaceOf } from '../../sharding/entry-key.ts';
 import { base64Of, bytesOfBase64 } from '../../value-text.ts';
 import type { ReadSpan } from '../state/client-requests.ts';
@@ -98,7 +99,7 @@ export function lockOf(intent: Intent): Lock {
   return lock;
 }
 
-/** O(intents). */
+/** Returns the intent that locks the key, if any. O(intents). */
 export function intentOn(step: Applied, key: string): Intent | undefined {
   for (const intent of intentsOf(step).values()) if (lockOf(intent).keys.has(key)) return intent;
   return undefined;

@@ -1,10 +1,11 @@
-// Outcomes: what the home of a transaction has decided about one attempt. The first `commit` or `settle` decides. Without
-// a record an attempt is open until its deadline and aborted afterwards, for ever, since logged time only grows.
+// The decision records of two-phase commit. The home shard (the owner of a transaction's first key) keeps one for each
+// attempt, and the first `commit` or `settle` decides it. Without a record an attempt is open until its deadline and
+// aborted afterwards, for ever, since log timestamps only grow.
 import type { PreparedPart } from '../state/commands.ts';
 import type { RecordKind } from '../state/records.ts';
 
 export interface AttemptOutcome {
-  /** Of a committed attempt: the parts that may not be finished yet. null: it is aborted. */
+  /** The participants of a committed attempt that may not have finished yet; null if the attempt is aborted. */
   readonly parts: readonly PreparedPart[] | null;
   readonly deadline: number;
   readonly mapEpoch: number;
@@ -12,7 +13,7 @@ export interface AttemptOutcome {
   readonly t: number;
 }
 
-/** By attempt. */
+/** Outcome records are keyed by attempt id. */
 export const OUTCOME: RecordKind<AttemptOutcome> = 'outcome';
 
 /** The edge that committed has this long to finish the parts, before the home does. */

@@ -1,6 +1,6 @@
-// Finds transactions that an edge has abandoned: intents that were never finished, and outcome records that were never
-// deleted. The primary checks for them by alarm, even while quiesced; its runtime then makes the calls
-// (core/transactions/settle.ts).
+// Finds cross-shard transactions that their coordinator (an edge) has abandoned: prepared writes (intents) that were
+// never finished, and decision records (outcomes) that were never deleted. The primary checks for them by alarm, even
+// while quiesced; its runtime then makes the calls that resolve them (core/transactions/settle.ts).
 import type { PartName, PreparedPart, TransactionHome } from '../state/commands.ts';
 import { groupTime } from '../state/group-time.ts';
 import type { PrimaryState } from '../state/primary-state.ts';

@@ -1,7 +1,7 @@
-// The view change, which is this system's failover (leader election). It takes a durable promise, a majority of
-// promises at the new primary, the best log among them, and an op that begins the view. The better log is the one whose
-// last entry has the higher view, then the longer one (Ongaro & Ousterhout 2014 §5.4.1). The primary fetches it, as in
-// TigerBeetle; in Liskov & Cowling 2012 §4.2 every replica sends its log.
+// Failover of a shard's replica group: the view change (leader election) that replaces its primary. It takes a durable
+// promise, a majority of promises at the new primary, the best log among them, and a log entry that begins the view.
+// The better log is the one whose last entry has the higher view, then the longer one (Ongaro & Ousterhout 2014
+// §5.4.1). The primary fetches it, as in TigerBeetle; in Liskov & Cowling 2012 §4.2 every replica sends its log.
 
 import { advanceCommit, startView } from '../primary/commit.ts';
 import { resumeMaintenance } from '../primary/maintenance.ts';
@@ -80,7 +80,7 @@ export function handleJoinView(step: Step, from: number, incarnation: number, { 
   send(step, from, { type: 'joinViewOk' });
 }
 
-/** The replica has a later incarnation, so the log that it joined with is gone. */
+/** Drops the sender's promise if it came from an older incarnation, because the log that it joined with is gone. */
 export function dropOlderJoin(state: ReplicaState, from: number, incarnation: number): void {
   const join = state.election?.joins.get(from);
   if (join !== undefined && join.incarnation < incarnation) state.election?.joins.delete(from);
@@ -113,7 +113,7 @@ function advanceElection(step: Step, election: Election): void {
   else pullFrom(step, election, best);
 }
 
-/** null: no log of the majority is better than this replica's own. */
+/** Returns the replica with the best log, or null if none of the majority is better than this replica's own. */
 function bestJoin(
   state: ReplicaState,
   joins: readonly (readonly [number, { readonly last: Viewstamp }])[],

@@ -95,9 +95,9 @@ export function notifyDelayMs({ primary }: Pick<ReplicaState, 'primary'>): numbe
   return primary === null ? BACKUP_PAUSE_MS : 0;
 }
 
-/** Keys and purges that some entries name. */
+/** The keys and purges that a range of log entries mentions. */
 interface LogMentions {
-  /** With the last op that names each. */
+  /** Maps each key to the last op that mentions it. */
   readonly keys: ReadonlyMap<string, number>;
   readonly purges: Extract<Command, { type: 'purge' }>['selector'][];
   readonly upTo: LogPosition;
@@ -208,7 +208,7 @@ export class ChangeScanner {
     return named;
   }
 
-  /** As it is now. `writtenAt`: the op that wrote it; Infinity if there is none. */
+  /** Returns the entry's current state. `writtenAt` is the op that wrote it; Infinity if it does not exist. */
   #currentEntry(key: string): CurrentEntry & { readonly writtenAt: number } {
     const seen = this.#entries.get(key);
     if (seen !== undefined) return seen;

@@ -1,6 +1,7 @@
-// Finds the watched entries that purges have removed. A purge names no entry and there is no index by tag, so all
-// watched entries are scanned, a limited number at a time. One that is discarded before the scan reaches it is not
-// missed, because the log then mentions it.
+// Finds the watched key-value entries that purges have removed, so that watchers (clients subscribed to changes) are
+// told of them. A purge names no entry and there is no index by tag, so all watched entries are scanned, a limited
+// number at a time. One that is garbage-collected before the scan reaches it is not missed, because the log then
+// mentions it.
 import { isEntryUnder, kvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import type { PurgeSelector } from '../state/commands.ts';
 import { readRowHead } from '../state/overlay.ts';

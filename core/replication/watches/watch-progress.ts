@@ -1,7 +1,8 @@
-// Tracks a watcher's position in each group's log. The watcher sends the same query to all replicas of a group, so that
-// it learns of a change whichever replica is alive, and takes the first reply. Entries are reported as of some op, so
-// the watcher knows a complete state only once everything that the log mentions up to that op has been reported too.
-// Only such positions become bookmarks.
+// The client side of a watch on key-value entries: tracks the watcher's position in each replica group's log, and drops
+// duplicate replies. The watcher sends the same query to all replicas of a group, so that it learns of a change
+// whichever replica is alive, and takes the first reply. Entries are reported as of some op (log index), so the watcher
+// knows a complete state only once everything that the log mentions up to that op has been reported too. Only such
+// positions become bookmarks, from which a watch can resume.
 import type { Bookmark } from '../client/bookmark.ts';
 import { type LogPosition, samePosition } from '../state/log-position.ts';
 import type { ChangedEntry, Changes, WatchQuery } from './changes.ts';
@@ -35,7 +36,8 @@ export class WatchProgress {
   }
 
   /**
-   * Returns the entries that are new to the watcher, or null if another replica was faster and the reply adds nothing.
+   * Advances the position with a reply. Returns the entries that are new to the watcher, or null if another replica was
+   * faster and the reply adds nothing.
    */
   take<Entry extends Pick<ChangedEntry, 'changedAt'>>(
     groupId: string,

@@ -1,6 +1,7 @@
-// One step of a move to new, empty cache groups. The Directory records that it begins, the old groups log `cede`, and only
-// then the Directory publishes the map. In between, the step's URLs go to the origin uncached, so a step that has begun is
-// finished first, whatever has happened since.
+// The resize driver's step for the HTTP cache: it reassigns some hash slots to new, empty replica groups, and copies no
+// responses. The Directory (which stores the shard map) records that the step begins, the old groups log `cede` to give
+// the slots up, and only then the Directory publishes the map. In between, the step's URLs go to the origin uncached,
+// so a step that has begun is finished first, whatever has happened since.
 import type { Command } from '../../replication/state/commands.ts';
 import { all, callDirectory, fetchReplicaStatuses, type Pause, type Steps, submit } from '../job/calls.ts';
 import {
@@ -59,11 +60,11 @@ function* beginStep(view: JobView, jobId: string, cache: CachePart): Steps<numbe
   return begun?.isAccepted ? step : { pauseMs: RETRY_MS };
 }
 
-/** Null if the group has not confirmed it. */
+/** Has the group give up the step's slots. Returns null if it has not confirmed that. */
 function* cede(group: ShardGroup, step: number): Steps<Ceded | null> {
   const { groupId, holds } = group;
   const commands: Command[] = [{ type: 'cede', upTo: slotsMovedBy(step) }];
-  // A group of both kinds stays, and no later purge would free its responses.
+  // A group that also holds key-value entries stays in the map, and no later purge would free its responses.
   if (step === CACHE_STEPS && holds === undefined)
     commands.push({ type: 'purge', selector: { type: 'all' } });
   const requests = commands.map((command) => ({ reqId: '', command }));

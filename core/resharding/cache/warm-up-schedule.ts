@@ -8,12 +8,15 @@ const RESPONSES_PER_SECOND = 10;
 /** Steps that would be closer together are taken at once. */
 const STEP_MS_MIN = 100;
 
-/** `warmSeconds`: as configured. A small cache is warm again in moments. */
+/**
+ * Returns how long the whole move takes: the configured `warmSeconds`, or else a time in proportion to the number of
+ * cached responses.
+ */
 export function warmMsOf(warmSeconds: number | null, responses: number): number {
   return 1_000 * (warmSeconds ?? Math.min(WARM_SECONDS_MAX, responses / RESPONSES_PER_SECOND));
 }
 
-/** The first step is due at once. */
+/** Returns the next step and the delay until it is due. The first step is due at once. */
 export function nextStep(
   { step, stepAt, responses }: Pick<CachePart, 'step' | 'stepAt' | 'responses'>,
   warmSeconds: number | null,

@@ -10,7 +10,10 @@ const ON_TIME_MS = PROBE_MS + 2;
 /** Bounds the wait, so that the job ends under any load. */
 const WAIT_MS_MAX = 250;
 
-/** Returns false for the calls that clients wait for. `view` is the Directory's last reply. */
+/**
+ * Whether the driver may delay this call. It may not delay those that clients are waiting for. `view` is the
+ * Directory's last reply.
+ */
 export function mayWait(call: DriverCall<HandoverCall> | HandoverCall, view: JobView | null): boolean {
   if (view?.job?.pairs?.phase === 'sealing') return false;
   switch (call.type) {

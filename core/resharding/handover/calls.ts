@@ -1,4 +1,5 @@
-// The calls that a handover adds to those of every job.
+// The I/O calls that the resize driver yields only during a handover (the migration of key-value entries to new replica
+// groups): requests to a group's primary, and holding back purges. Those of every job are in job/calls.ts.
 import type {
   ClientReply,
   ClientRequest,

@@ -1,6 +1,7 @@
-// Copies pages of entries from the source groups to the target groups. The targets log their progress, so a new driver
-// resumes from there. A page is read once for all targets at the same position. They diverge only if a driver stops
-// between their `take` commands.
+// The resize driver's copy loop: it reads pages of key-value entries from the old replica groups (sources) and writes
+// them to the new ones (targets) with `take` commands. The targets log their progress, so a new driver resumes from
+// there. A page is read once for all targets at the same position; they diverge only if a driver stops between their
+// `take` commands.
 import { NO_INTAKE } from '../../replication/apply/apply-handover.ts';
 import { chunksOf } from '../../replication/state/body-chunks.ts';
 import type { FeedReply } from '../../replication/state/client-requests.ts';
@@ -94,7 +95,7 @@ export class ShardCopier {
     return null;
   }
 
-  /** Follows all sources at the same time. */
+  /** Copies from all sources concurrently, until the goal or one of its limits is reached. */
   *copyUntil(goal: CopyGoal): HandoverSteps<CopyResult> {
     this.#usedBytes = 0;
     // However many groups there are, each source gets a few pages.

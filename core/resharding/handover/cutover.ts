@@ -1,4 +1,5 @@
-// The cutover from the old groups to the new ones: seal, publish, open. The Directory decides between `publish` and
+// The resize driver's cutover from the old replica groups to the new ones: seal the old ones (they reject clients),
+// publish the new shard map, open the new ones. The Directory, which stores the map, decides between `publish` and
 // `cancel-attempt`, and groups are sent only what it has decided. So a driver may stop between any two calls, or run
 // concurrently with its successor.
 import type { HandoverCommand } from '../../replication/state/commands.ts';
@@ -59,7 +60,7 @@ export function sealLimitMs({ failedAttempts }: KeyValuePart, catchUpMs = 0): nu
   );
 }
 
-/** `isReady`: whether the attempt may be published. */
+/** Begins an attempt, and publishes it if `isReady` returns true; otherwise cancels it. */
 export function* attemptCutover(
   job: ReshardingJob,
   { targets }: KeyValuePart,
@@ -119,7 +120,7 @@ function* applyDecision({ id }: ReshardingJob, view: JobView | null): HandoverSt
   return CONTINUE;
 }
 
-/** Only in the phase `copying`, in which every attempt so far is cancelled. */
+/** Lifts the sources' seals. Call it only in the phase `copying`, in which every attempt so far is cancelled. */
 function* unseal({ kind }: ReshardingJob, { sources, attempt }: KeyValuePart): HandoverSteps<Failed | null> {
   if (attempt === 0 || kind === 'rebirth') return null;
   const lift = function* (source: ShardGroup): HandoverSteps<Failed | null> {

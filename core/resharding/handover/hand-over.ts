@@ -1,5 +1,6 @@
-// One turn of replacing key-value groups. The new groups get their entries from the old ones while these keep serving
-// (resize), from a file (restore), or from the survivor of a lost majority (shard reset).
+// One iteration of the resize driver's handover, which replaces key-value replica groups: fill the new groups, then
+// attempt the cutover. They get their entries from the old ones while these keep serving (resize), from a file
+// (restore), or from the surviving replica of a lost majority (shard reset).
 import { callDirectory, now, type Pause } from '../job/calls.ts';
 import { type JobView, type KeyValuePart, REST_OF_FILE, type ReshardingJob } from '../job/job.ts';
 import { type HandoverSteps, holdPurges, releasePurges } from './calls.ts';

@@ -1,4 +1,5 @@
-// Splits a page of a source group's entries among the target groups that own their slots.
+// During resharding, splits a page of entries that was read from an old replica group (the source) among the new groups
+// (the targets), by which of them will own each key's hash slot.
 import type { HandoverPage } from '../../replication/state/commands.ts';
 import { slotOfKey } from '../../sharding/slot-map.ts';
 import type { ShardGroup } from '../job/shard-map.ts';
@@ -14,7 +15,10 @@ export function successorsOf(
   return targets.filter(({ shard }) => shards.has(shard));
 }
 
-/** The part of each shard. Purges, and request ids that name no slot, are in all of them. */
+/**
+ * Returns a function that gives each shard's part of the page. Purges, and request ids that name no slot, are in all
+ * parts.
+ */
 export function splitPage(page: HandoverPage, slots: readonly number[]): (shard: number) => HandoverPage {
   const ownerOf = (key: string) => slots[slotOfKey(key)];
   const entryOwners = page.pairs.map(({ key }) => ownerOf(key));

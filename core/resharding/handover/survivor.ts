@@ -1,5 +1,6 @@
-// Chooses the replica whose data a shard reset keeps. All reachable replicas are frozen first, so their logs stop
-// changing and every driver makes the same choice. The survivor's open transactions are resolved before it is read.
+// Chooses the replica whose data is kept when a shard that has lost its majority is reset. All reachable replicas are
+// frozen first (taken out of replication for good), so their logs stop changing and every resize driver makes the same
+// choice. The survivor's open transactions are resolved before it is read.
 
 import type { Frozen } from '../../replication/state/client-requests.ts';
 import { compareViewstamps } from '../../replication/state/viewstamp.ts';

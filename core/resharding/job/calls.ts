@@ -6,7 +6,7 @@ import type { Viewstamp } from '../../replication/state/viewstamp.ts';
 import type { JobRequest, JobView } from './job.ts';
 import type { ShardGroup } from './shard-map.ts';
 
-/** Shown to the operator only: it is not copied to the witnesses, and decides nothing. */
+/** Progress for display to the operator. It decides nothing, and is not copied to the Directory's witnesses. */
 export interface JobProgress {
   readonly copiedBytes?: number;
   readonly totalBytes?: number;

@@ -57,7 +57,10 @@ export function diskCostOf(from: ShardsOfState, to: ShardsOfState, sizes: Sizes)
   );
 }
 
-/** Only fewer shards are refused: more of them, or the same elsewhere, never make things worse. */
+/**
+ * Returns an error if the layout shrinks to fewer shards than the data needs. More shards, or the same number in other
+ * regions, never make things worse.
+ */
 export function tooFewShards(from: ShardsOfState, to: ShardsOfState, sizes: Sizes): FieldError | null {
   const bytes = sizes.reduce((all, size) => all + (size?.pairBytes ?? 0), 0);
   const needed = Math.ceil(bytes / (NEAR_CAPACITY_RATIO * DEFAULT_LIMITS.kvBytesMax));

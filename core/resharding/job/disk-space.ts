@@ -1,4 +1,5 @@
-// Whether a job fits on a self-hosted disk, which holds every replica of the old and the new shards at the same time.
+// Estimates whether a resize or restore fits on a self-hosted disk, which holds every replica of the old and the new
+// shards at the same time.
 import type { DiskSpace } from '../../api/shard-job.ts';
 import { DEFAULT_LIMITS } from '../../replication/state/limits.ts';
 import { megabytes } from '../../text/megabytes.ts';
@@ -52,7 +53,9 @@ export function diskBytesOf(
   return Math.ceil(replicas * (rows + log + wal));
 }
 
-/** Null if it fits. Otherwise a predicate, to follow a subject such as "the restore". */
+/**
+ * Returns null if the bytes fit, and otherwise the end of an error message, to follow a subject such as "the restore".
+ */
 export function diskShortage(neededBytes: number, disk: DiskSpace | undefined): string | null {
   if (disk === undefined || neededBytes < usableBytes(disk)) return null;
   const { freeBytes, reservedBytes } = disk;

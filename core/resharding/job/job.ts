@@ -1,5 +1,7 @@
-// The Directory's record of a resharding job (resize, restore or shard reset), and the requests that advance it. It
-// holds decisions only: the progress of the copy is in the logs of the new groups.
+// The record of a resharding job (resize, restore or shard reset) that the Directory stores beside the shard map, and
+// the requests by which the resize driver advances it. A job has a key-value part (`pairs`), which copies entries to
+// new replica groups, and a cache part, which only reassigns hash slots. The record holds decisions only: the progress
+// of the copy is in the logs of the new groups.
 import type { DiskSpace } from '../../api/shard-job.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import type { LoggedPurge } from '../../purging/rollback-detector.ts';

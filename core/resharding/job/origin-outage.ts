@@ -1,5 +1,5 @@
-// Detects an origin outage, during which cache slots should not move: the cached responses of a moved slot cannot be
-// served in place of a failing origin.
+// Detects an origin outage, so that a resize can pause moving the cache to new, empty shards: once a URL has moved, its
+// stale response can no longer be served in place of a failing origin.
 import type { Config } from '../../config/schema/schema.ts';
 
 type HealthStatuses = Readonly<

@@ -64,7 +64,10 @@ export function unappliedShardsWarning(stated: StatedShards, layout: ShardsOfSta
   return [{ path: 'shards', message }];
 }
 
-/** The same fields with the values of `layout`, for a job that was cancelled. */
+/**
+ * Rewrites the stated fields with the values of `layout`, so that the document matches the shards again after a job was
+ * cancelled.
+ */
 export function statedAs(stated: StatedShards, layout: ShardsOfState): StatedShards {
   if (stated === undefined) return undefined;
   const { cache } = stated;

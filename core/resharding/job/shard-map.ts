@@ -1,4 +1,5 @@
-// The Directory's shard map: the replica groups, their replicas, and the slots that they own.
+// Types for the shard map, which the Directory (the singleton configuration object) stores and edges route by. It lists
+// the replica groups, one per shard, with their replicas and the hash slots that they own.
 
 import type { FormerBound } from '../../purging/plan-purge.ts';
 import type { LoggedPurge } from '../../purging/rollback-detector.ts';
@@ -19,7 +20,8 @@ export interface ShardGroup extends Holder {
   readonly groupId: string;
   readonly members: readonly ReplicaInfo[];
   /**
-   * The newest confirmed purge. Only for a group that has the only copy of its responses (core/purging/only-copy).
+   * The newest confirmed purge. Set only for a group whose responses have a single replica, to detect a rollback of its
+   * storage (core/purging/only-copy).
    */
   readonly newestPurge?: LoggedPurge;
   /**

@@ -1,5 +1,6 @@
-// The state machine of a resharding job: how the Directory's state changes with each request. The Directory stores each
-// result in one transaction, so of two drivers, or of a driver and an operator who cancels, exactly one wins.
+// The state machine of a resharding job: how the job and the shard map change with each request of the resize driver or
+// an operator. The Directory (the singleton object that stores both) saves each result in one transaction, so of two
+// drivers, or of a driver and an operator who cancels, exactly one wins.
 import { jsonEquals } from '../../config/schema/json.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import { isSingleReplicaCache } from '../../purging/rollback-detector.ts';

@@ -1,4 +1,5 @@
-// Formats the most requested URLs and tags for the tables and for purges.
+// Formats the most requested URLs and cache tags for the tables of the Cache view, and detects names that cannot be
+// purged as shown, because they are truncated or lack query values.
 
 import type { Demand } from '../../../core/api/telemetry.ts';
 import { formatInteger } from '../../words/numbers.ts';

@@ -1,4 +1,5 @@
-// Cache outcomes of requests, in the terms of RFC 9211.
+// Computes the totals, hit ratios and chart lines of the Cache view from request counts by cache outcome (hit, miss,
+// stale and so on, as in RFC 9211).
 
 import type { Counts, Stats } from '../../../core/api/telemetry.ts';
 import type { Line } from '../../plots/series.ts';

@@ -1,4 +1,4 @@
-// What a purge selects, from one field of a form, and how many entries that is.
+// Builds the body of a purge request from the dashboard's purge form, and describes the result of its dry run.
 
 import type { PurgePreview } from '../../../core/api/purge.ts';
 import { count } from '../../words/numbers.ts';

@@ -1,4 +1,5 @@
-// Purging by URL, tag, prefix or namespace, with the number of entries that it would cover, or has covered.
+// The form that purges by URL, tag, prefix or namespace, or everything. It can count the matching entries first with a
+// dry run, and shows the result.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Purged, PurgePreview } from '../../../core/api/purge.ts';

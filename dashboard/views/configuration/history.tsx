@@ -1,4 +1,5 @@
-// All versions that are kept, what each changed, and what a rollback to one would change.
+// The history of configuration versions in the Configuration view: what each changed, a preview of a rollback to it,
+// and the button that rolls back.
 import { useEffect, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun, VersionSummary } from '../../../core/api/config.ts';
 import { diffConfigs } from '../../../core/config/diff.ts';

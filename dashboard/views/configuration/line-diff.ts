@@ -1,4 +1,5 @@
-// Which lines of a text are new, and which ones they replace: for showing the difference in the text itself.
+// Computes a line diff for the configuration editor's inline markers: which lines of the text are new, and which old
+// lines they replace.
 import { diffArrays } from 'diff';
 
 export interface LineChange {

@@ -1,4 +1,5 @@
-// What a change does to the keys of the pools, in one sentence.
+// Summarizes in one sentence which share of each pool's load-balancing hash keys a configuration change would move to
+// other backends.
 
 import type { DryRun } from '../../../core/api/config.ts';
 import { percent } from '../../words/numbers.ts';

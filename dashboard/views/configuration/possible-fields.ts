@@ -10,7 +10,7 @@ import {
   parseTree,
 } from 'jsonc-parser';
 
-/** JSON Schema, as far as the configuration's uses it. */
+/** The subset of JSON Schema that the configuration's schema uses. */
 export interface Schema {
   readonly type?: string;
   readonly description?: string;

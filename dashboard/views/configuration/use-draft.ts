@@ -73,7 +73,7 @@ export function useDraft(current: ConfigVersion): Draft {
     }
   };
 
-  // While `apply` runs, the newer version is the reader's own.
+  // While `apply` runs, a newer version is the user's own change, not a conflict.
   const isOvertaken = isChanged && !isApplying && current.version > base.version;
   return {
     base,

@@ -1,4 +1,5 @@
-// Key-value data: the namespaces, the keys of the chosen one, and the chosen key beside them.
+// The Data view, a browser for the key-value store: the namespaces, the keys of the chosen one, and a form to edit the
+// chosen key or create one.
 import { useEffect, useState } from 'preact/hooks';
 import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';

@@ -1,4 +1,5 @@
-// An entry as the fields of a form, and the edited fields as a patch that names only what the user changed.
+// Converts a key-value entry into the fields of the Data view's form, and the edited fields into a patch that contains
+// only what the user changed.
 import type { Entry, EntryPatch } from '../../../core/api/kv-entry.ts';
 import { base64Of } from '../../../core/value-text.ts';
 import { plainJson } from '../../words/json-text.ts';

@@ -1,4 +1,5 @@
-// One key: create, read, edit and delete it. Every write is conditional, so it never overwrites a concurrent change.
+// The Data view's forms to create, edit and delete one key-value entry. Every write is conditional, so it never
+// overwrites a concurrent change.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Entry } from '../../../core/api/kv-entry.ts';
 import { plain } from '../../../core/text/plain-text.ts';
@@ -20,7 +21,7 @@ const clock = new WallClock();
 
 interface EntryProps {
   readonly scope: Scope;
-  /** With the key that was written; null after a delete. */
+  /** Called with the key that was written, or with null after a delete. */
   readonly onChange: (name: string | null) => void;
 }
 

@@ -1,4 +1,4 @@
-// The keys of a namespace or of one of its groups, by prefix.
+// The Data view's paginated list of the keys in a namespace or in one of its key groups, with a prefix filter.
 import { useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';

@@ -1,4 +1,4 @@
-// A listing of the admin API that is read page by page.
+// A hook that loads a cursor-paginated listing of the admin API, and appends a page each time the user asks for more.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type Action, useAction } from '../../parts/use-action.ts';
 

@@ -1,4 +1,5 @@
-// A long list of candidates in one sentence: "200 backends: 175 healthy, 25 unhealthy."
+// Summarizes for the Explain view the backends that the load balancer considered for a request: "200 backends: 175
+// healthy, 25 unhealthy."
 import type { ExplainedCandidate } from '../../../core/api/explain.ts';
 import { count, formatInteger } from '../../words/numbers.ts';
 

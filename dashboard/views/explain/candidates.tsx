@@ -1,4 +1,5 @@
-// The backends that the strategy considered, in its order. Of a large pool, the first ones and those that would be tried.
+// The Explain view's table of the backends that the load-balancing strategy considered for a request, in its order. For
+// a large pool it starts with only the first ones and those that would be tried.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';

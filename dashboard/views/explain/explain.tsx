@@ -1,4 +1,5 @@
-// Where a request would go, and why. Sends nothing to any backend.
+// The Explain view: the user describes a request, and the edge reports where it would go and why, without contacting
+// any backend. It also shows the recorded explanations of real requests.
 import { useState } from 'preact/hooks';
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import { passedOverRows } from '../../../core/status/explanation-text.ts';

@@ -1,4 +1,5 @@
-// Live requests that were explained: those that carried a token, and samples of the routes that enable sampling.
+// The Explain view's list of real requests whose handling the edge recorded: those that carried an explain token, and
+// samples from routes that enable sampling. It also creates such tokens, and shows a request's attempts.
 import { useState } from 'preact/hooks';
 import type { ExplainToken, Explanation } from '../../../core/api/explain.ts';
 import { plain } from '../../../core/text/plain-text.ts';

@@ -1,4 +1,4 @@
-// Header fields as people write them down, one a line.
+// Parses the request headers that the user types into the Explain form, one "Name: value" per line.
 
 export interface ParsedHeaders {
   readonly fields: Readonly<Record<string, string>>;

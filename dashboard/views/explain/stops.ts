@@ -1,4 +1,5 @@
-// The edge's decisions about a request as a sequence of stops: what was decided at each, and why.
+// Turns the edge's decisions about a request (route, rules, cache, pool, backend) into the sequence of steps, or
+// "stops", that the Explain view draws: what was decided at each, and why.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 import { isEdgeResponse, removedText } from '../../../core/status/explanation-text.ts';
 

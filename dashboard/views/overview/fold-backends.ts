@@ -1,4 +1,5 @@
-// Of a large pool, the first few backends in each notable state have a row of their own; the others are counted.
+// Shortens the Overview's backend table by collapsing the backends of a large pool into one counted row per state. The
+// first few in any state but healthy or unchecked keep their own rows, so that problems stay visible.
 import type { BackendRow, BackendState } from '../../parts/backend-rows.ts';
 
 /** A pool with at most this many backends is not folded. */
@@ -12,7 +13,7 @@ export type FoldedRow =
       readonly pool: string;
       readonly state: BackendState;
       readonly count: number;
-      /** Some of this state have their own rows. */
+      /** True if other backends in this state have their own rows. */
       readonly isRemainder: boolean;
     };
 

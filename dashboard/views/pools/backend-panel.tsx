@@ -1,4 +1,5 @@
-// The chosen backend: what is known of it, its traffic, and what one can do, each with its consequences beforehand.
+// The detail panel of the chosen backend in the Pools view: its health, its traffic, and buttons to probe, drain,
+// disable or enable it. The consequences of a change are shown before it is confirmed.
 import { useState } from 'preact/hooks';
 import type { DryRun } from '../../../core/api/config.ts';
 import type { BackendHealth } from '../../../core/api/status.ts';

@@ -1,4 +1,5 @@
-// What drain, disable and enable would do to the requests of a pool, in sentences.
+// Describes in sentences what draining, disabling or enabling a backend would do to its pool's traffic. The backend
+// panel shows them before the user confirms.
 import { count, NARROW_SPACE, percent } from '../../words/numbers.ts';
 import type { Gain } from './key-shares.ts';
 

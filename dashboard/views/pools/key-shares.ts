@@ -1,4 +1,5 @@
-// Which backend gets which part of a pool's keys, by the product's own ring and strategies: now, and after a change.
+// Computes in the browser each backend's share of a pool's hash keys or requests, at present and after a previewed
+// change. It uses the same hash ring and strategy code as the edge.
 
 import type { Backend, BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { type PreviewedPool, sharesOf } from '../../../core/load-balancing/selection/preview-shares.ts';

@@ -1,4 +1,5 @@
-// The backends of one pool with their shares, the ring, and the panel of the chosen one.
+// One pool in the Pools view: its backends with their traffic shares, its hash ring if it uses consistent hashing, and
+// the detail panel of the chosen backend.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { BackendHealth } from '../../../core/api/status.ts';

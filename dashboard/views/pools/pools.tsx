@@ -1,4 +1,4 @@
-// The pools as tabs, and below them the chosen one with its events.
+// The Pools view: a tab for each pool, and below them the chosen pool with its events.
 
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { config, events, health, status } from '../../api/feeds.ts';

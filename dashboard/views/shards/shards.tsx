@@ -1,4 +1,5 @@
-// The shards with all their replicas, and the repairs of the chosen one.
+// The Shards view: any running resharding job, the table of shards and replicas, and the details and repair actions of
+// the chosen shard.
 
 import type { Shard } from '../../../core/api/status.ts';
 import { shards, status } from '../../api/feeds.ts';

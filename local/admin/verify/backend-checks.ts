@@ -1,4 +1,5 @@
-// Checks of each backend: that the edge reaches it, and that no cache of the platform responds instead.
+// The checks of `roundel verify` for each backend: that the Worker reaches it, and that Cloudflare's own cache does not
+// respond instead.
 import type { BackendTest, VerifiedDeployment } from '../../../core/api/verify.ts';
 import type { Check } from './check.ts';
 import { Fault, NotChecked, type RunSession } from './run-session.ts';

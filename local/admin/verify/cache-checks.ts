@@ -1,4 +1,5 @@
-// Checks of the cache, with test pages: store and hit, purge, ranges, and a cache in front of the edge.
+// The checks of `roundel verify` for the cache, with test pages that the Worker generates: store and hit, purge, range
+// requests, and that no other cache is in front of Roundel.
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Consistency } from '../../../core/replication/client/read-level.ts';
 import { PAGE_HEADERS, testPage, verifyTag } from '../../../core/test-page.ts';

@@ -1,4 +1,5 @@
-// A check of `roundel verify`, and how its outcome becomes a result.
+// The interface of one check of `roundel verify` (the smoke test of a deployment), and the helpers that run checks and
+// turn what they return or throw into pass, fail or not-checked.
 import { ApiError } from '../../../worker/api/client.ts';
 import { Fault, NotChecked } from './run-session.ts';
 

@@ -1,4 +1,5 @@
-// Checks of the Worker itself: readiness, bindings, and the methods that must reach it.
+// The checks of `roundel verify` for the Worker itself: that it is ready, that its bindings exist, and that no proxy in
+// front blocks the PURGE and BAN methods.
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { ApiError } from '../../../worker/api/client.ts';
 import { SEE_STATUS } from './cache-checks.ts';

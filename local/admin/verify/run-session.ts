@@ -1,4 +1,5 @@
-// One run of `roundel verify`: its calls, which all end by a deadline or soon after Ctrl-C, and the data that it has made.
+// The API client for one run of `roundel verify`. All its calls end by the run's deadline or soon after Ctrl-C, and it
+// tracks the test keys and pages that the cleanup must remove.
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS } from '../../../core/test-page.ts';

@@ -1,4 +1,5 @@
-// Checks of the shards and of key-value data.
+// The checks of `roundel verify` for storage: a key-value write, read and compare-and-swap, and for each shard that it
+// stores data and that all its replicas are up.
 import type { Shard } from '../../../core/api/status.ts';
 import type { VerifiedDeployment } from '../../../core/api/verify.ts';
 import { VERIFY_NAMESPACE } from '../../../core/test-page.ts';

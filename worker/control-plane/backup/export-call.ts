@@ -1,4 +1,5 @@
-// The call that returns an export part by part. A part takes a few calls to each shard, however much data there is.
+// The admin API endpoint that exports all key-value data and the configuration for a backup, one part per request. A
+// part takes a few calls to each shard, however much data there is.
 
 import * as z from 'zod';
 import type { ExportCall, LinesReply } from '../../../core/backup/export-calls.ts';

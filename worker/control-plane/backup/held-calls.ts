@@ -1,4 +1,5 @@
-// The calls about backups that are held after a shard reset (core/backup/retention.ts).
+// The admin API endpoints that list and release held backups. After a shard reset has lost data, a backup is held
+// (exempt from deletion) until it is restored or released; see core/backup/retention.ts.
 import * as z from 'zod';
 import { type HeldBackups, heldBackupsSchema } from '../../../core/api/backup.ts';
 import { awaitingRestore, type Retention, type RetentionRequest } from '../../../core/backup/retention.ts';

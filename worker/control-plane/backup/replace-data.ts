@@ -1,6 +1,6 @@
-// A restore that replaces the deployment's key-value data: a job whose new groups are filled from the file, while the
-// old ones serve. It is named by the id of its first new group, so that no call can add to, or finish, another restore
-// than its own.
+// The steps of a restore that replaces all key-value data, for the endpoints in restore-calls.ts. It runs as a
+// resharding job: new replica groups are filled from the backup file while the old ones keep serving. The restore's id
+// is that of its first new group, so that no request can add to, or finish, a different restore.
 import type { RestoreBegun } from '../../../core/api/backup.ts';
 import { isSuccessor } from '../../../core/replication/state/fence.ts';
 import { diskBytesOf, diskShortage } from '../../../core/resharding/job/disk-space.ts';
@@ -57,7 +57,10 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
   return outcome === 'in-use';
 }
 
-/** Without this, the file's checksum would pass for a restore that has ended already. */
+/**
+ * Throws if a replacing restore is in progress. Otherwise a request to finish it by the file's checksum would succeed,
+ * as if the restore had already ended.
+ */
 export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
   const { job } = await sendJobRequest(call, { type: 'read' });
   if (job?.kind !== 'restore' || job.isCancelled) return;

@@ -1,5 +1,6 @@
-// The calls that restore an export, which the client has verified: into an empty deployment, or replacing its key-value
-// data.
+// The admin API endpoints that restore an export, which the client has verified, either into an empty deployment or
+// replacing its key-value data (replace-data.ts). A restore into an empty deployment stores its id in a marker key
+// until it finishes, so that it can be resumed.
 
 import * as z from 'zod';
 import { type RestoreBegun, restoreBegunSchema } from '../../../core/api/backup.ts';

@@ -1,5 +1,5 @@
-// The call that writes an export's keys into one namespace of a deployment that keeps serving. Unlike a whole restore, it
-// leaves no marker and replaces no shard.
+// The admin API endpoint that writes an export's keys into one namespace while the deployment keeps serving. Unlike a
+// full restore, it does not record that a restore is in progress, and replaces no shard.
 
 import * as z from 'zod';
 import { type NamespaceRestored, namespaceRestoredSchema } from '../../../core/api/backup.ts';

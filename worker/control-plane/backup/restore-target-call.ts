@@ -1,5 +1,6 @@
-// The call that lets a client check, before it writes, whether an export fits into the shards. It needs no shard to respond,
-// so that a file can be checked while one is lost.
+// The admin API endpoint that reports the capacity and usage of the key-value shards, so that a client can check
+// whether an export fits before restoring it. It works even if shards do not respond, so that a file can be checked
+// while one is lost.
 
 import { type RestoreTarget, restoreTargetSchema } from '../../../core/api/backup.ts';
 import { keyValueGroups } from '../../../core/backup/export-parts.ts';

@@ -1,5 +1,5 @@
-// Changes the configuration for all calls that do so: an edit, the versions that the caller accepts as current, and
-// `dryRun`. Turns the Directory's reply into a response.
+// The shared handler of all admin API endpoints that change the configuration. It sends the edit, with If-Match and
+// `dryRun`, to the Directory (the Durable Object that stores the configuration), and turns its reply into a response.
 
 import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';

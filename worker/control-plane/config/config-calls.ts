@@ -1,5 +1,5 @@
-// Calls for the whole configuration: read, replace, patch, try out, history and rollback. The Directory validates and
-// decides.
+// The admin API endpoints for the whole configuration: read, replace, patch, dry run, history and rollback. The
+// Directory (the Durable Object that stores the configuration) validates and applies each change.
 
 import * as z from 'zod';
 import { type ConfigHistory, configVersionSchema, historySchema } from '../../../core/api/config.ts';

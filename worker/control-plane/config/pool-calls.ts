@@ -1,5 +1,6 @@
-// Calls for parts of the configuration: pools, their backends, and a backend's state. The Directory applies each edit
-// to the version that is current then, so concurrent calls do not undo each other.
+// The admin API endpoints for parts of the configuration: pools, their backends, and a backend's state. The Directory
+// (the Durable Object that stores the configuration) applies each edit to the latest version, so concurrent requests do
+// not undo each other.
 
 import * as z from 'zod';
 import type { ConfigVersion } from '../../../core/api/config.ts';

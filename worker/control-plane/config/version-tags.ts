@@ -1,4 +1,5 @@
-// Entity tags of configuration versions.
+// Makes the ETag of a configuration version, and handles If-None-Match, for the admin API's configuration and pool
+// endpoints.
 import { matchesTag, tagCondition } from '../../api/entity-tags.ts';
 
 export function versionTag(version: number): { etag: string } {

@@ -1,4 +1,5 @@
-// The call that explains what the edge would do with a request.
+// The admin API endpoint that explains what the edge would do with a hypothetical request, without contacting an
+// origin. Explanations of real requests are in explanation-calls.ts.
 import * as z from 'zod';
 import { explainedSchema } from '../../../core/api/explain.ts';
 import { regionName } from '../../../core/config/schema/names.ts';
@@ -45,7 +46,7 @@ export const EXPLAIN_CALL: Operation = operation({
     const explained =
       (await explainPurge(call.edge, snapshot, input)) ?? (await explain(call.edge, snapshot, input));
     const route = snapshot.config.routes.find(({ id }) => id === explained.route);
-    // The headers of `respond` are secrets of the configuration.
+    // Only the admin sees the location, because the headers of a route's `respond` are secrets of the configuration.
     const location = call.role === 'admin' ? explained.location : undefined;
     return json({ ...explained, location, effectiveRoute: route && visibleRoute(call, route) });
   },

@@ -1,5 +1,5 @@
-// Calls for explanations of live requests: tokens that have a client's requests explained, and the stored
-// explanations.
+// The admin API endpoints for explanations, which record the edge's decisions about real requests. One issues a token
+// that makes the edge explain the requests that carry it; the others read the stored explanations.
 
 import * as z from 'zod';
 import { type ExplainToken, explanationSchema, tokenSchema } from '../../../core/api/explain.ts';

@@ -1,4 +1,6 @@
-// The call by which the process supervisor reports what the Worker cannot observe itself.
+// The admin API endpoint by which the process supervisor of a self-hosted edge reports events that the Worker cannot
+// observe itself, such as a full disk. It stores them, sends alerts directly if storage may fail, and restarts the
+// Durable Objects' alarms after a recovery.
 import * as z from 'zod';
 import { EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent, isHostEventType } from '../../../core/events/event.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';

@@ -1,4 +1,5 @@
-// What an isolate remembers of the supervisor's reports. It works without any object.
+// Keeps the events that the self-hosted process supervisor has reported, and the fallback alerts sent for them, in the
+// isolate's memory. It needs no Durable Object, so it works when the disk is full.
 import { FallbackAlerts } from '../../../core/alerts/fallback-alerts.ts';
 import { HeldEvents } from '../../../core/status/held-events.ts';
 import type { Edge } from '../../isolate/edge.ts';

@@ -1,5 +1,5 @@
-// Restarts the alarms of all objects after a full disk, or the loss of the file that holds them: health probes, alerts,
-// pending purges, a change of the shards and the shards' maintenance.
+// Restarts the alarms of all Durable Objects on a self-hosted edge after a full disk, or after the loss of the file
+// that holds the alarms. They drive health probes, alerts, pending purges, resharding and shard maintenance.
 import { homeOf, singleObject } from '../../../core/config/named-objects.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ResumableRpc } from '../../../durable-objects/interfaces/resumable.ts';

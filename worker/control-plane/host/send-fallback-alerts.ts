@@ -1,4 +1,5 @@
-// Sends alerts for the supervisor's events from the edge, without any storage.
+// Sends alert webhooks for the process supervisor's events directly from the edge, without any storage. It is the
+// fallback for when the Telemetry object, which normally sends alerts, may be unable to, as on a full disk.
 
 import { formatOf } from '../../../core/alert-formats.ts';
 import type { Alert } from '../../../core/alerts/alert-tracker.ts';
@@ -17,7 +18,7 @@ import type { Call } from '../../api/operation.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import { hostStateOf } from './host-state.ts';
 
-/** A slower receiver is served in the background. */
+/** How long the request waits for the webhooks. Slower deliveries continue in the background. */
 const WAIT_MS = 1_000;
 
 const FAILED: DeliveryOutcome = { isDelivered: false };

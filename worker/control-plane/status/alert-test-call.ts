@@ -1,4 +1,5 @@
-// The endpoint that sends a test alert. Telemetry sends it, so that it takes the same network path as real alerts.
+// The admin API endpoint that sends a test alert to the configured webhooks. The Telemetry object sends it, so that it
+// takes the same network path as real alerts.
 import * as z from 'zod';
 import { WEBHOOK_TIMEOUT_MS } from '../../../core/alerts/webhook.ts';
 import { type AlertTest, alertTestSchema } from '../../../core/api/alerts.ts';

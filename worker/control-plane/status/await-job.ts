@@ -10,7 +10,10 @@ import { Problem } from '../../api/problem.ts';
 const WAIT_MS = 10_000;
 const POLL_MS = 100;
 
-/** What has become of one of a job's new groups. `in-use`: its job has ended, so the next one can start. */
+/**
+ * Waits for one of a job's new replica groups. Returns `in-use` once the job has ended and the group serves, `dropped`
+ * if the group was discarded, and `pending` on timeout.
+ */
 export async function awaitGroupInUse(
   call: Call<unknown, unknown>,
   groupId: string,

@@ -1,4 +1,5 @@
-// The endpoint that lists the most requested URLs and cache tags.
+// The admin API endpoint that lists the most requested URLs and cache tags, with their hit counts, from the Telemetry
+// object.
 
 import * as z from 'zod';
 import { type CacheUse, cacheUseSchema } from '../../../core/api/telemetry.ts';

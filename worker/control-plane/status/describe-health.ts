@@ -1,5 +1,6 @@
-// A pool's health as `GET health` shows it: the Directory's health statuses, which the edges use, and each vantage's
-// latest probe. The statuses still hold if a monitor does not respond.
+// Builds one pool's part of the `GET health` response: each backend's health status as the edges use it, and the latest
+// probe from each vantage (a location that runs health checks). The statuses come from the Directory, so they are shown
+// even if a vantage's monitor does not respond.
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';

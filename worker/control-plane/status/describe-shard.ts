@@ -1,4 +1,5 @@
-// Describes a shard for `GET shards`, from the statuses of its replicas.
+// Summarizes the statuses of a shard's replicas for the admin API (`GET shards`): its primary, its log position, each
+// replica's lag, and whether it has lost its majority.
 
 import type { Shard } from '../../../core/api/status.ts';
 import type { ReplicaStatus } from '../../../durable-objects/interfaces/shard-replica.ts';

@@ -1,4 +1,6 @@
-// The endpoint `GET health`: health statuses from the Directory, and the latest probes of each pool's monitors.
+// The admin API endpoint `GET health`, which reports the health of every backend without probing it. It combines the
+// statuses that the Directory stores, the latest probes of each pool's monitors, passive health and this edge's
+// ejections.
 
 import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
@@ -26,7 +28,7 @@ export const HEALTH_CALL: Operation = operation({
   },
 });
 
-/** With the configuration that the health belongs to. */
+/** Returns the health of all pools, with the configuration that it belongs to. */
 export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
   const reply = await callDirectory(call, 'read the health status', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
@@ -50,7 +52,10 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
   return { config, epoch: reply.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
 }
 
-/** The evidence of `roundel_backend_up` for pools without `health`. Empty if Telemetry does not respond. Never rejects. */
+/**
+ * Returns the passive health (from real traffic) that `roundel_backend_up` also uses for pools without health checks.
+ * It is empty if Telemetry does not respond. Never rejects.
+ */
 async function passiveHealthOf(
   { edge }: Call<unknown, unknown>,
   { pools }: Config,

@@ -1,4 +1,5 @@
-// Joins what several vantages saw of each backend in one round of probes.
+// Merges the results of an on-demand health check (probe-call.ts) from several vantages, the locations that probe, into
+// one result for each backend.
 import type { ProbeResult, ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';
 
 export type JoinedResult = ProbeResult & { readonly vantages: Record<string, ProbeResult> };

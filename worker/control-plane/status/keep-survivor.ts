@@ -1,4 +1,5 @@
-// Starts a shard reset that keeps data: a job that gives the shard a new group with the entries of a surviving replica.
+// Disaster recovery for a shard that has lost its majority, when the operator chooses `keep`. It starts a job that
+// copies the entries of a surviving replica into a new replica group, and waits briefly for it.
 import { bestSurvivor } from '../../../core/resharding/handover/survivor.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import type { ShardGroup } from '../../../durable-objects/interfaces/directory.ts';

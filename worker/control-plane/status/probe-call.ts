@@ -1,4 +1,5 @@
-// The call that probes a pool once, and shows what its vantages see. It does not change health statuses.
+// The admin API endpoint that runs a pool's health check once, on demand, and returns the results from each vantage
+// (probe location). It does not change health statuses.
 import { type PoolProbeResult, poolProbeResultSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { ProbeRound } from '../../../durable-objects/interfaces/health-monitor.ts';

@@ -1,4 +1,6 @@
-// Lets the fencing tokens of an empty deployment continue above those of the one whose data it is about to get.
+// Prepares an empty deployment for a restore, so that the fencing tokens of new locks are higher than those in the
+// backup. Tokens depend on a replica group's generation, so this resets the key-value shards to a higher one, which
+// erases them.
 import { generationOf } from '../../../core/replication/state/fence.ts';
 import { mayHold } from '../../../core/sharding/key-owners.ts';
 import { sleep } from '../../../runtime/waiting.ts';

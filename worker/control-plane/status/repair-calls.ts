@@ -1,5 +1,6 @@
-// Calls for an operator to repair shards whose storage was lost or must not be used. The Directory records each
-// first.
+// The admin API endpoints for repairing a shard: one declares a replica's storage lost, and one resets a shard that has
+// lost its majority (`rebirth`). The Directory, which stores the shard map, records each action before any storage is
+// erased.
 
 import * as z from 'zod';
 import { sentence } from '../../../core/text/sentences.ts';

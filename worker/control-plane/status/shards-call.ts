@@ -1,4 +1,4 @@
-// The calls that show the shards, their replicas and the job that changes them, and that cancel it.
+// The admin API endpoints that show the shards, their replicas and the resharding job, and that cancel the job.
 
 import * as z from 'zod';
 import { type ShardJobStatus, shardJobStateSchema } from '../../../core/api/shard-job.ts';
@@ -41,7 +41,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
       },
     },
     async handle(call) {
-      // The Directory's map, so that a job that has ended never stands beside the shards from before it.
+      // Uses the Directory's map, so that a job that has ended is never shown with the shards from before it.
       const known = await shardJobOf(call, JOB_TIMEOUT_MS);
       return json({
         shards: await shardsOf(call, known?.map),
@@ -92,7 +92,10 @@ export const SHARDS_CALLS: readonly Operation[] = [
   }),
 ];
 
-/** So that the caller's next change is not refused because of the job that it has just cancelled. */
+/**
+ * Waits briefly for a cancelled job to end, so that it does not block the caller's next change. Returns the job if it
+ * is still cleaning up.
+ */
 async function awaitCleanup(call: AnyCall): Promise<ShardJobStatus | null> {
   const until = call.edge.now() + CANCEL_WAIT_MS;
   for (;;) {
@@ -114,7 +117,7 @@ export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> 
   return (await shardStatusesOf(call, map)).map(describeShard);
 }
 
-/** `map`: default this edge's. */
+/** `map` defaults to this edge's shard map. */
 export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
   const shardMap = map ?? (await shardMapOf(call));
   return callObject('shard-unavailable', 'reach the shards', STATUS_TIMEOUT_MS, () =>

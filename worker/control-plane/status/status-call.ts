@@ -1,5 +1,5 @@
-// The status endpoint, which reports each problem and its remedy. It queries every object once; core/status turns the
-// replies into sentences.
+// The admin API's status endpoint, which reports each problem of the deployment and its remedy. This file queries the
+// Durable Objects; core/status turns their replies into sentences.
 
 import { type Status, statusSchema } from '../../../core/api/status.ts';
 import { awaitingRestore } from '../../../core/backup/retention.ts';

@@ -1,4 +1,5 @@
-// Calls for events and counters, which the Telemetry object keeps.
+// The admin API endpoints that read the event log (`GET events`) and the traffic counters (`GET stats`) from the
+// Telemetry Durable Object.
 
 import * as z from 'zod';
 import { type EventsPage, eventsPageSchema, type Stats, statsSchema } from '../../../core/api/telemetry.ts';

@@ -1,4 +1,5 @@
-// Lists what `roundel verify` has to check: missing bindings, the backends, and names that lead to each shard.
+// Builds the plan for `roundel verify`, the command that tests a live deployment: problems with bindings and secrets,
+// the backends to test, and a key and a test page that hash to each shard.
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { unusableSecrets } from '../../../core/config/credential-fields.ts';
 import { homeProblem } from '../../../core/config/named-objects.ts';
@@ -15,7 +16,7 @@ import { urlOfPage } from './serve-test-page.ts';
 
 type BindingProblem = VerifyPlan['bindingProblems'][number];
 
-/** For each shard of the map. Names miss a shard of average size with a probability of e^-64. */
+/** How many candidate names are tried per shard. They all miss a shard of average size with a probability of e^-64. */
 const NAMES_PER_SHARD = 64;
 
 export function planVerification(env: Env, snapshot: EdgeSnapshot | null, run: string): VerifyPlan {

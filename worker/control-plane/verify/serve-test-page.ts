@@ -1,5 +1,6 @@
-// Sends a test page through the data plane, with the isolate's own caches and the deployment's shards. Its route and
-// origin exist only for that request, so it works with any configuration, and no other request can take the route.
+// Serves a generated test page through the data plane, so that `roundel verify` can test the real caches and shards.
+// Its route and origin exist only for that request, so it works with any configuration, and no other request can take
+// the route.
 import { configSchema } from '../../../core/config/schema/schema.ts';
 import type { Consistency } from '../../../core/replication/client/read-level.ts';
 import { PAGE_HEADERS, testPage, VERIFY_TTL_SECONDS, verifyTag } from '../../../core/test-page.ts';
@@ -24,7 +25,10 @@ const configAt = (consistency: Consistency) =>
     ],
   });
 
-/** The caller's token must stay out, and a response to a request with credentials would not be shared. */
+/**
+ * Only these are passed on: the caller's token must stay out, and a response to a request with credentials would not be
+ * shared.
+ */
 const PASSED_HEADERS = ['accept-encoding', 'range', 'if-range'];
 
 export const urlOfPage = (run: string, page: string): string => `${ORIGIN}/${run}/${page}`;

@@ -1,5 +1,6 @@
-// Sends a few GET requests to one backend, by the transports that its traffic takes. They count for neither its health
-// status nor the metrics.
+// Tests one backend for `roundel verify`: sends a few GET requests by the transports that its traffic takes, and
+// reports whether it responds and whether Cloudflare's own cache answered instead. The requests count for neither its
+// health status nor the metrics.
 import type { BackendTest } from '../../../core/api/verify.ts';
 import { isPattern } from '../../../core/glob.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
@@ -35,7 +36,7 @@ interface TestTarget {
 type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['platformCache'] };
 
 export async function testBackend(given: TestTarget, run: string): Promise<BackendTest> {
-  // It starts without what earlier requests have learned, like a new isolate, and teaches them nothing.
+  // Use fresh transport state, like a new isolate, so that the test and real traffic do not affect each other.
   const tested = { ...given, backend: { ...given.backend, transportLimits: newTransportLimits() } };
   const { path, host } = destinationOf(tested);
   const results: Result[] = [];
@@ -46,7 +47,7 @@ export async function testBackend(given: TestTarget, run: string): Promise<Backe
   const hasFailed = () => results.some(({ status }) => status === null);
   for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
   const seen = results.map(({ cache }) => cache);
-  // Then a request was repeated in a way that passes the cache.
+  // If this is set, a request hit Cloudflare's cache and was repeated in a way that bypasses it.
   if (Number.isFinite(tested.backend.transportLimits.cacheMetAt)) seen.push('answered');
   const platformCache = WORST_FIRST.find((one) => seen.includes(one)) ?? 'not-seen';
   return { responses, path: path.replace(/\?.*/, ''), platformCache };

@@ -1,4 +1,5 @@
-// The endpoints that `roundel verify` needs besides the ordinary ones. All require the admin token.
+// The admin API endpoints for `roundel verify`, the command that tests a live deployment: its plan, test pages served
+// through the cache, and backend tests. All require the admin token.
 import * as z from 'zod';
 import {
   type BackendTest,

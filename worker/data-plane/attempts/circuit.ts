@@ -1,5 +1,5 @@
-// Passes requests through the circuit breakers of backends, and records an event each time a breaker changes its
-// state.
+// Reports the start and the outcome of each attempt to its backend's circuit breaker, and records an event each time a
+// breaker changes its state. It rejects no requests itself: backend selection skips open breakers.
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type {
   CircuitChange,
@@ -10,7 +10,10 @@ import type { RequestContext } from '../request/request-context.ts';
 
 type CircuitContext = Pick<RequestContext, 'edge' | 'executionCtx'>;
 
-/** Call when a request is sent. Pass the result on when it ends. */
+/**
+ * Call when a request is sent, and pass the result to `leaveCircuit` when it ends. Returns null if the backend has no
+ * breaker.
+ */
 export function enterCircuit(
   ctx: CircuitContext,
   pool: RuntimePool,

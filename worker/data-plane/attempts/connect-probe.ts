@@ -1,6 +1,7 @@
 // Connect probes, which check whether a backend accepts connections (core/origins/connect-probe.ts). They run after a
 // failure that the runtime does not explain, while a request waits long for its response, and for backends that are
-// skipped as unreachable. A backend with a binding is never probed, because its URL is not its address.
+// skipped as unreachable. A backend that is reached through a Worker binding is never probed, because its URL is not
+// its address.
 import { connect } from 'cloudflare:sockets';
 import { type ConnectProbeDependencies, probeConnection } from '../../../core/origins/connect-probe.ts';
 import { type Diagnosis, findCause } from '../../../core/origins/failure-cause.ts';
@@ -95,7 +96,7 @@ export function reprobeUnreachable(ctx: RequestContext, pool: RuntimePool, nowMs
   }
 }
 
-/** Most responses have arrived by then. */
+/** How long an attempt waits before its backend is probed. Most responses have arrived by then. */
 const PROBE_DELAY_MS = 1_000;
 
 export function probeDelayMs(limitMs: number): number {

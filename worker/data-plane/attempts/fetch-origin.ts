@@ -1,6 +1,7 @@
 // Fetches a response from an origin, with retries and backend failover: makes one attempt after another in the pool's
-// order, then in its fallback pool, until one succeeds or no more are allowed. core/ decides whether another attempt
-// follows (retry-decision.ts).
+// order, then in its fallback pool, until one succeeds or no more are allowed. Each attempt needs a permit, a slot
+// under its backend's concurrency limit. A refusal is a response by which a backend sheds load without processing the
+// request. core/ decides whether another attempt follows (retry-decision.ts).
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { retryAfterMs } from '../../../core/http/retry-after.ts';
 import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';

@@ -80,7 +80,7 @@ export async function makeHedgedAttempt(
   }
 }
 
-/** null if no other backend may be tried, or the budget is used up. */
+/** Returns null if the deadline has passed, no other backend may be tried, or the retry budget is used up. */
 function acquireHedgePermit(
   ctx: RequestContext,
   pool: RuntimePool,

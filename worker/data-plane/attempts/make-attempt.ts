@@ -1,4 +1,7 @@
-// Makes one attempt at one backend, measures and counts it, and cancels it when another attempt was quicker.
+// Makes one attempt: sends a request to one backend and waits for the response headers (and the first bytes of a short
+// body) under the pool's timeouts. It reports the outcome to the circuit breaker, passive health checking and
+// telemetry. Retries (fetch-origin.ts) and hedging (hedge.ts) call it; a hedged attempt is cancelled when another was
+// quicker.
 import type { Fields } from '../../../core/http/fields.ts';
 import { idleLimitMs } from '../../../core/idle-limit.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
@@ -27,9 +30,9 @@ import { trackUpload } from './upload-timeouts.ts';
 export interface OriginResult {
   readonly type: 'responded';
   readonly response: OriginResponse;
-  /** The fields sent to the origin, if they differ from the client's. */
+  /** The headers sent to the origin, if they differ from the client's. */
   readonly sentFields?: Fields;
-  /** The origin's own status, if `response` was joined from stored parts. */
+  /** The origin's own status, if `response` was combined with a stored partial response. */
   readonly ownStatus?: number;
   readonly pool: RuntimePool;
   readonly backend: RuntimeBackend;
@@ -40,7 +43,10 @@ export interface OriginResult {
   readonly first: FirstBytes | null;
   /** The backend shed the request without starting to process it. */
   readonly isRefused?: boolean;
-  /** Call when the body has ended, with what went wrong. Further calls do nothing. */
+  /**
+   * Call when the body has ended, with the fault if there was one. Releases the permit and records the outcome. Further
+   * calls do nothing.
+   */
   done(fault?: BodyFault): void;
 }
 
@@ -260,7 +266,7 @@ function once<T>(action: (argument: T) => void): (argument: T) => void {
   };
 }
 
-/** Adds an attempt to the request's journal. */
+/** Adds an attempt, and what followed it, to the request's list of attempts. */
 export function recordAttempt(ctx: RequestContext, attempt: OriginAttempt, next: NextStep): void {
   const { backend, kind, startedAt, endedAt, end } = attempt;
   ctx.recordAttempt({
@@ -283,7 +289,10 @@ interface EndedAttempt {
   readonly end: (HeadEnd & { readonly isRefused?: boolean }) | { readonly type: 'given-up' };
 }
 
-/** Counts an attempt that has ended, by who caused a failure, and returns it. */
+/**
+ * Counts a finished attempt in telemetry and returns it. A failure after the client has disconnected is not blamed on
+ * the backend.
+ */
 function countAttempt<T extends EndedAttempt>(
   ctx: RequestContext,
   pool: { readonly name: string },

@@ -1,7 +1,7 @@
 // Traffic mirroring: sends a copy of a request to the route's mirror pool. The client does not wait for it, and the
-// response is discarded. The attempt counts for the mirror pool's backends (ejections, suspicions, requests in flight),
-// but not in the request counters. The number of concurrent copies is limited, so that a pool that hangs cannot fill
-// the isolate's memory.
+// response is discarded. The attempt counts for the mirror pool's backends (ejections, failure reports, requests in
+// flight), but not in the request counters. The number of concurrent copies is limited, so that a pool that hangs
+// cannot fill the isolate's memory.
 import { openMsOf } from '../../../core/origins/transport.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { MirrorCopy } from '../../isolate/pool-state.ts';

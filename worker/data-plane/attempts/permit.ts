@@ -1,5 +1,5 @@
-// A permit for one more request in flight under a backend's concurrency limit. The backend is chosen and the permit
-// acquired in one step, since the next request would otherwise choose the same backend.
+// Acquires permits for attempts. A permit is a chosen backend plus one slot under that backend's concurrency limit.
+// Both are taken in one step, since the next request would otherwise choose the same backend.
 import { backendsToAvoid } from '../../../core/load-balancing/attempts/retry-decision.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type Choice, chooseBackend } from '../pools/choose-backend.ts';
@@ -43,8 +43,8 @@ export function acquireRetryPermit(
 }
 
 /**
- * Acquires a permit at another backend for a refused request. Returns null if none is healthy and has capacity for this
- * edge.
+ * Acquires a permit at another backend for a request that a backend has shed. Returns null if none is healthy and has
+ * capacity for this edge.
  */
 export function acquirePermitAfterRefusal(
   ctx: RequestContext,
@@ -67,7 +67,8 @@ export function acquireAlternativePermit(
 ): Permit | null {
   const { record } = ctx.state;
   const choice = chooseBackend(ctx, pool, tried, nowMs, record);
-  // No hedges in a panic: they would add load where too few backends are healthy.
+  // No hedges in panic mode, in which unhealthy backends are used because too few are healthy: they would only add
+  // load.
   const hasBackend = choice.type === 'backend' && choice.panic === null;
   if (!hasBackend || !isAllowed()) {
     record?.hedgeHeldBack(hasBackend ? 'budget' : 'no-backend');

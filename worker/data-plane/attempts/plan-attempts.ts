@@ -1,4 +1,5 @@
-// Predicts, before a request's first attempt, which retries and hedges may follow.
+// Predicts, before a request's first attempt, which retries and hedges may follow and at which backends. The prediction
+// only explains a request to an operator: it sends nothing and does not steer the real attempts.
 import {
   type PlannedAttempts,
   plannedAttempts,

@@ -1,5 +1,5 @@
-// Records events about pools and backends that many requests would record at the same time, each at most once a
-// second.
+// Records events about pools and backends (fallback, overload, panic mode, failures) in the event log for operators.
+// Many requests would record the same event at once, so each is throttled to once a second or less.
 import { fieldValue } from '../../../core/http/fields.ts';
 import {
   boundCacheAdvice,
@@ -15,7 +15,7 @@ import type { Panic } from '../pools/choose-backend.ts';
 import type { FallbackRoute } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** A pool with affinity gives no cookies, since the secret that signs them is missing. */
+/** Reports that a pool with session affinity sets no cookies, since the secret that signs them is missing. */
 export function reportAffinityOff(
   { edge, executionCtx }: RequestContext,
   { name, state }: RuntimePool,
@@ -30,7 +30,7 @@ export function reportAffinityOff(
   );
 }
 
-/** Requests go to another pool, since `first` has no healthy backend for them. */
+/** Reports that requests go to a fallback pool, since the pool `first` has no healthy backend for them. */
 export function reportFallback(
   { edge, executionCtx, route }: RequestContext,
   { pool, first, path }: FallbackRoute,
@@ -42,7 +42,7 @@ export function reportFallback(
   edge.telemetry.event({ at, type: 'pool-fell-back', subject: name, detail }, executionCtx);
 }
 
-/** All backends of the pool are full, and no more requests may wait. */
+/** Reports that a request was rejected because all backends of the pool are at capacity or shed it. */
 export function reportOverloaded(
   { edge, executionCtx, route }: RequestContext,
   { name, state }: RuntimePool,
@@ -54,7 +54,7 @@ export function reportOverloaded(
   edge.telemetry.event({ at, type: 'pool-overloaded', subject: name, detail }, executionCtx);
 }
 
-/** A request goes to a backend that is unhealthy or ejected, since too few others are healthy. */
+/** Reports panic mode: a request goes to a backend that is unhealthy or ejected, since too few others are healthy. */
 export function reportPanic(
   { edge, executionCtx }: RequestContext,
   { name, config, state }: RuntimePool,
@@ -70,8 +70,8 @@ export function reportPanic(
 }
 
 /**
- * Call for each response of a backend. In a pool whose backends shed load, one that never does may attract all traffic
- * by mistake.
+ * Call for each response of a backend. In a pool whose backends shed load, reports one that never does, since it may
+ * attract all traffic by mistake.
  */
 export function trackRefusals(
   { edge, executionCtx }: RequestContext,
@@ -116,7 +116,7 @@ export function reportFailure(
   edge.telemetry.event({ at, type: code, subject, detail: eventDetail }, executionCtx);
 }
 
-/** Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
+/** Reports it if Cloudflare's own cache responded instead of the backend. Roundel's purges do not reach that cache. */
 export function reportPlatformCacheHit(
   { edge, executionCtx, route }: RequestContext,
   { name }: RuntimePool,

@@ -1,5 +1,6 @@
-// A FIFO queue for a pool whose backends are all at their concurrency limit, bounded in length and time. A waiting
-// request polls for a permit with its own timer, since a promise that another request resolves can hang.
+// A FIFO queue for a pool whose backends are all at their concurrency limit, bounded in length and time, and the errors
+// for requests that get no backend. A waiting request polls for a permit (a slot at a backend) with its own timer,
+// since a promise that another request resolves can hang.
 import { pauseMs } from '../../../core/load-balancing/attempts/wait-queue.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -19,7 +20,7 @@ export function mustWait({ config, state }: RuntimePool, nowMs: number): boolean
   return config.queue.max > 0 && state.waiting.length(nowMs) > 0;
 }
 
-/** True if all backends are at capacity, so that a permit may be released soon. */
+/** True if the pool has a queue and all backends are at capacity, so that the request should wait for a permit. */
 export function isFull({ config }: RuntimePool, choice: Choice): boolean {
   return (
     config.queue.max > 0 &&
@@ -87,7 +88,7 @@ export function noPermitError(
   return { code: 'no-backend', detail: why.detail, retryAfterSeconds };
 }
 
-/** ms until the first open circuit breaker allows a trial. */
+/** The time until the first open circuit breaker allows a trial request. */
 function msUntilFirstTrial({ edge }: RequestContext, { backends }: RuntimePool): number {
   const nowMs = edge.now();
   const waits = backends.flatMap(({ state: { circuit } }) => {

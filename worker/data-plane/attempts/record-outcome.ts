@@ -32,7 +32,7 @@ export interface SentToOrigin {
 /** The origin aborted the body, or stopped sending. */
 export type BodyFault = 'broken' | 'silent';
 
-/** For attempts whose body does not matter. */
+/** Records the outcome of headers and body at once, for attempts whose body does not matter. */
 export function recordOutcome(
   ctx: RequestContext,
   pool: RuntimePool,
@@ -45,7 +45,10 @@ export function recordOutcome(
   return outcome;
 }
 
-/** Call when an attempt's wait for the response headers has ended. Counts failures. */
+/**
+ * Call when an attempt's wait for the response headers has ended. Counts failures. The outcome `local-error` is a
+ * connection or protocol failure of the backend; `edge-error` means that the backend is not to blame.
+ */
 export function recordHeadOutcome(
   ctx: RequestContext,
   pool: RuntimePool,
@@ -69,7 +72,7 @@ export function recordHeadOutcome(
     nowMs,
   );
   if (outcome !== 'success') feedOutlierDetector(ctx, pool, backend, outcome, symptomOf(end), nowMs);
-  // Counted before the connect probe, which may correct it.
+  // The backend is marked as suspect before the connect probe, which may clear it.
   if (outcome === 'local-error' && mayBeUnreachable(end)) {
     pool.state.reachability.suspect(backend.id, nowMs, usableIn(ctx, pool));
   }

@@ -1,4 +1,5 @@
-// Ends the loop that arises if an origin insists on a parameter that `request.removeQuery` removes.
+// Prevents an endless redirect loop. It arises if a route removes a query parameter (`request.removeQuery`) and the
+// origin redirects to the same URL with that parameter added back.
 import { fieldValue } from '../../../core/http/fields.ts';
 import { filterQuery } from '../../../core/http/forwarding/request-filters.ts';
 import { resolveReference } from '../../../core/http/url/resolve-reference.ts';

@@ -8,7 +8,7 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** null if the request may be repeated. */
+/** Returns the reason why the request must not be retried, or null if it may be. */
 export function notRepeatable(
   { request, method, received }: RequestContext,
   { config }: RuntimePool,
@@ -36,7 +36,10 @@ export async function bodyToSend(
   return (await readStream(body, { idleMs: idleLimitMs(config.timeouts), expectedBytes: length })).buffer;
 }
 
-/** The same for a request that is only described: its Content-Length stands for the body. */
+/**
+ * Like `notRepeatable`, for a request that is only described by method and headers: its Content-Length stands for the
+ * body.
+ */
 export function notRepeatableAs(method: string, fields: Fields, bodyBytesMax: number): NotRepeatable | null {
   const length = fieldValue(fields, 'content-length');
   const bodyBytes = length === undefined ? null : Number(length);

@@ -1,5 +1,6 @@
-// Reports a backend that has failed here to the health monitor, which probes it. The request does not wait. If the
-// monitor confirms the failure, all edges soon get the new health status, and this one fetches it at once.
+// Reports a backend that has failed a request to the health monitor, the Durable Object that runs active health checks,
+// so that it probes the backend at once. The request does not wait. If the monitor confirms the failure, all edges soon
+// get the new health status, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-throttle.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -35,8 +36,8 @@ export function reportSuspect(
 }
 
 /**
- * The first monitor that replies notifies the pool's other monitors. All edges start with the same one, so a single
- * round of probes serves them all.
+ * A pool has one monitor per vantage (probe location). The first that replies notifies the others. All edges start with
+ * the same one, so a single round of probes serves them all.
  */
 async function firstReply(
   vantages: readonly string[],

@@ -1,5 +1,6 @@
-// Timeouts while a long body is uploaded to an origin. Only time spent waiting for the origin counts against the
-// attempt: a slow client is not aborted, and a stalled one gets the same idle timeout as a stalled origin.
+// Applies timeouts and the size limit while a long request body is streamed to an origin. Only time spent waiting for
+// the origin counts against the attempt: a slow client is not aborted, and a stalled one gets the same idle timeout as
+// a stalled origin.
 
 import type { TimeLimit } from '../../../runtime/waiting.ts';
 import { bodyBytesOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
@@ -13,7 +14,7 @@ export interface Upload {
   timeoutReason(): string | null;
   /** True while the next chunk is awaited from the client. */
   awaitsClient(): boolean;
-  /** The body's length is unknown, and it has a limit. */
+  /** True if the body's length is unknown and a size limit applies, so that it may be aborted midway. */
   readonly mayBeTruncated: boolean;
   /** Whether the body was aborted because it exceeded `request.bodyBytesMax`. */
   isTooLarge(): boolean;

@@ -1,5 +1,6 @@
-// Reads an origin's body piece by piece, with an idle timeout. All pieces share one buffer, so a piece must be used
-// before the next one is read.
+// Reads a response body, from an origin or from the cache, piece by piece with an idle timeout. All pieces share one
+// buffer, so a piece must be used before the next one is read. Also declares the options for relaying a body to a
+// client and buffering it for the cache.
 import type { Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
@@ -71,7 +72,7 @@ export class BodySource {
     return { type: 'bytes', bytes: value };
   }
 
-  /** False if the body ends first. */
+  /** Discards the next `bytes` bytes. Returns false if the body ends first. */
   async skip(bytes: number, onSkipped?: (bytes: Uint8Array) => void): Promise<boolean> {
     for (let left = bytes; left > 0; ) {
       const piece = await this.next();
@@ -119,7 +120,7 @@ export class BodySource {
 export type StoredBody = Uint8Array | ReadableStream<Uint8Array> | null;
 
 export type BodyEnd =
-  /** The whole body came. `bytes` is its copy, if one was kept, and is freed after `onEnd`. */
+  /** The full body arrived. `bytes` is its buffered copy, if there is one, and is freed after `onEnd`. */
   | { readonly type: 'complete'; readonly bytes: Segments | null }
   | { readonly type: 'cut'; readonly reason: 'origin-aborted' | 'origin-silent' | 'client-left' };
 
@@ -132,7 +133,7 @@ export interface BufferOptions {
   readonly hasMemory: boolean;
   /** The body may never end, so it is not fetched for the cache alone. */
   readonly endsWithReaders: boolean;
-  /** Lets others read the body, whole or while it comes in. */
+  /** Lets coalesced requests read the body, complete or while it arrives. */
   share(body: SharedBody | Uint8Array): void;
   /** Called for each piece. */
   onProgress(): void;
@@ -141,7 +142,7 @@ export interface BufferOptions {
 }
 
 export interface RelayOptions extends BodySourceOptions {
-  /** null if no copy is wanted. */
+  /** How to buffer the body for the cache; null if it is not buffered. */
   readonly keep: BufferOptions | null;
   now(): number;
   /** Called once. The promise may outlive the response. */

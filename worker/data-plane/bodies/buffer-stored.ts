@@ -1,4 +1,5 @@
-// Reads a body from a shard into memory, within the budget, in order to store it again.
+// Reads a cached body from its shard into memory, within the isolate's memory budget, so that it can be stored again:
+// after a revalidation, or combined with a new range.
 import type { Segments } from '../../../core/cache/coalescing/segments.ts';
 import { SharedBody, WINDOW_BYTES } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -22,7 +23,7 @@ export async function bufferStored(
 ): Promise<Buffered | 'no-memory' | null> {
   if (stored === null || (stored instanceof Uint8Array && stored.byteLength !== lengthBytes)) return null;
   const memory = budget.open();
-  // Other requests may be waiting for the revalidated response.
+  // A small body may borrow beyond the budget, since other requests may be waiting for the revalidated response.
   if (!memory.resize(lengthBytes) && !(lengthBytes <= WINDOW_BYTES && memory.borrow(lengthBytes)))
     return 'no-memory';
   if (stored instanceof Uint8Array) return { segments: [stored], body: stored, close: memory.release };

@@ -68,7 +68,7 @@ export class Download {
     if (!this.#isBroken) await this.#client.close().catch(this.#fail);
   }
 
-  /** The response never ends as if it were complete. */
+  /** Fails the client's stream, so that a truncated response never looks complete. */
   abort(why: string): void {
     if (this.#isBroken) return;
     this.#isBroken = true;

@@ -1,4 +1,4 @@
-// Joins the stored prefix of a body and the remainder from an origin into one stream.
+// Joins the cached prefix of a body (from a stored partial response) and the remainder from an origin into one stream.
 import { discard } from '../../../runtime/discard.ts';
 import type { FirstBytes } from '../origin/first-bytes.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';

@@ -1,4 +1,5 @@
-// A client of a shared body, and where its request can get another copy of that body (../resume-body.ts).
+// Types for a client that reads a body shared by coalesced requests. If the client falls too far behind, or the shared
+// fetch is lost, its request gets the same body from another source. ../resume-body.ts implements that.
 import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { BodySource } from './body-source.ts';
 import type { Client } from './download.ts';
@@ -9,8 +10,14 @@ export interface ResumedBody {
 }
 
 export interface Recipient extends Client {
-  /** Another copy of the body, from the reader's position on. Null if the response has changed or is unavailable. */
+  /**
+   * Opens the body from another source, at the reader's position. Returns null if the response has changed or is
+   * unavailable.
+   */
   resume(body: SharedBody, reader: Reader, move: AlternateSource): Promise<ResumedBody | null>;
-  /** Another copy from its first byte on, which all readers may get. Null as above. */
+  /**
+   * Fetches the body again from its first byte, on behalf of all readers. Returns null if the response has changed or
+   * is unavailable.
+   */
   refetch(body: SharedBody): Promise<ResumedBody | null>;
 }

@@ -11,7 +11,10 @@ import { sendShared } from './send-shared.ts';
 
 const CLIENT_LEFT = { type: 'cut', reason: 'client-left' } as const;
 
-/** False if the rest of the body is for the request's own client alone, and is left in `source`. */
+/**
+ * Returns false if the body is handed over: it will not be stored and only the request's own client reads it, so the
+ * caller relays the rest from `source`.
+ */
 export async function relayFill(
   { lengthBytes, keep, now, onEnd }: RelayOptions & { readonly keep: BufferOptions },
   source: BodySource,
@@ -49,7 +52,7 @@ export async function relayFill(
     }
   }
 
-  /** Null if the body is handed over. */
+  /** Reads from the origin until the body ends. Returns null if it is handed over to the caller. */
   async function receive(): Promise<BodyEnd | null> {
     while (isWanted()) {
       const piece = await source.next();

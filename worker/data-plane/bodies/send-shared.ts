@@ -49,7 +49,7 @@ export class SharedBodyReader {
     return download.readable;
   }
 
-  /** For a body that is not opened. */
+  /** Call instead of `open` if the body is not needed. */
   async cancel(): Promise<void> {
     this.#body.leave(this.#reader);
   }
@@ -101,7 +101,7 @@ async function sendBuffered(
   { now, waitForMore, onTaken, client, isHandedOver }: SendOptions,
   endsAt: number,
 ): Promise<ResumedBody | null> {
-  // A paused client's write stays pending, so its reader is moved by a timer.
+  // A paused client's write stays pending, so a timer switches its reader to another source.
   let moving = null as Promise<ResumedBody | null> | null;
   const moveTo = async (move: AlternateSource): Promise<ResumedBody | null> => {
     const resumed = await client.resume(body, reader, move).catch(() => null);

@@ -1,6 +1,7 @@
-// Continues a shared body whose fetch was lost with its request: Cloudflare cancels a request 30 s after its client has
-// left. One reader fetches the response again for all. If that begins with the bytes that the body has, the rest is
-// appended, so every reader gets exactly the new response. The lease is gone by then, so nothing is stored.
+// Continues a body that coalesced requests share, after the request that fetched it was lost: Cloudflare cancels a
+// request 30 s after its client has left. One reader fetches the response again for all. If that begins with the bytes
+// already received, the rest is appended, so every reader gets exactly the new response. The lease (the permission to
+// store it) has expired by then, so nothing is stored.
 import { checksumOf, EMPTY_CHECKSUM } from '../../../core/cache/coalescing/segments.ts';
 import { HEARTBEAT_MS, POLL_MS_MAX, type SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep } from '../../../runtime/waiting.ts';
@@ -34,7 +35,7 @@ async function fetchAgain(body: SharedBody, client: Recipient, now: () => number
   }
 }
 
-/** Skips the bytes that the body has. False if they differ. */
+/** Reads past the bytes that the shared body already has. Returns false if they differ. */
 async function catchUp(body: SharedBody, source: BodySource): Promise<boolean> {
   const { receivedBytes } = body;
   const expected = body.checksumAt({ at: receivedBytes });

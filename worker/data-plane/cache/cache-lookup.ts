@@ -1,4 +1,6 @@
-// Looks a request up in the cache, and decides what follows: serve a hit, forward to the origin, or bypass the cache.
+// The entry point of a request's cache lookup: tries the isolate's memory, then the data center's cache and the shard
+// (shard-lookup.ts), and returns what follows: serve a hit, forward to the origin, or bypass the cache. For a POST it
+// gets a fill token, the shard's permission to store the response for later GETs.
 
 import { bypassReason } from '../../../core/cache/bypass.ts';
 import { isPattern } from '../../../core/glob.ts';
@@ -55,8 +57,8 @@ export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
 }
 
 /**
- * If a body's chunks are unavailable, nothing has been sent yet, so the response is requested from the shard with its
- * body.
+ * Opens a large body that the hit only references as chunks. If the chunks are unavailable, nothing has been sent yet,
+ * so the response is requested from the shard with its body.
  */
 async function withBody(
   ctx: RequestContext,

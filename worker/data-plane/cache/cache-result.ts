@@ -1,4 +1,6 @@
-// The result of a cache lookup: a hit, or what is stored and what to request from an origin.
+// The result of a cache lookup, which tells the request handler how to go on: a hit, a miss with what is stored and
+// what to request from an origin, or a bypass. A lease (`FillToken`) is the shard's permission for one request to store
+// the response.
 
 import type { BypassFetch } from '../../../core/cache/coalescing/bypass-fetches.ts';
 import { fallbackOf } from '../../../core/cache/fallback.ts';
@@ -37,7 +39,7 @@ export interface CacheForward {
   readonly key: string;
   readonly forward: ForwardReason;
   readonly reason: string;
-  /** null if another request fills this key, or this one's response may not be stored. */
+  /** Null if another request stores this key, or this one's response may not be stored. */
   readonly lease: FillToken | null;
   /** A stored response that may not be used as it is. */
   readonly stale: StaleEntry | null;
@@ -83,9 +85,9 @@ export type CacheResult =
       readonly type: 'bypass';
       readonly forward: ForwardReason;
       readonly reason: string | null;
-      /** Set if the shard is unreachable, and this request fetches for others too. */
+      /** Set if the shard is unreachable, and this request fetches for coalesced requests too. */
       readonly leads?: BypassFetch;
-      /** Set for a POST if a later GET may get its response. */
+      /** Set for a POST whose response may be stored for later GETs. */
       readonly change?: { readonly key: string; readonly token: FillToken };
     }
   /** The client wants only a stored response (RFC 9111 §5.2.1.7). */
@@ -100,7 +102,9 @@ export interface KeyedLookup {
   readonly keyParts: SelectingFields;
   readonly isAlias: boolean;
   readonly policy: ReusePolicy;
-  /** A hit with a longer body may come with `chunks`. If absent, none does. */
+  /**
+   * A hit whose body is longer than this many bytes may come with `chunks` instead of the body. If absent, none does.
+   */
   readonly chunksAbove?: number | undefined;
 }
 

@@ -1,5 +1,7 @@
-// Lookups in the data center's cache, and stores there after a shard was read. A copy is used only if this isolate's
-// own contacts with the shard show that it is recent enough. If that is uncertain, the shard is queried.
+// Reads and writes the middle cache tier, between the isolate's memory and the shard: copies of responses in
+// Cloudflare's cache of this data center. A copy is used only if this isolate's recent replies from the shard show that
+// it is within the staleness bound (the longest time that a purge may go unnoticed). If that is uncertain, the shard is
+// queried.
 
 import type { ValidityExtension } from '../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
@@ -12,7 +14,10 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
 
-/** For bounded reads. Returns null if the shard must be queried. */
+/**
+ * For reads with bounded staleness. A hit is also put into the isolate's memory. Returns null if the shard must be
+ * queried.
+ */
 export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
   const { key, keyParts, isAlias, policy } = keyed;
   const { edge, snapshot, request, fields } = ctx;
@@ -41,7 +46,9 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   return hitOfCopy(copy, decision.ttlSeconds);
 }
 
-/** A later purge through this isolate removes the copy from its memory. */
+/**
+ * How long the copy stays usable in memory. Purges are ignored here: a later one through this isolate evicts the copy.
+ */
 function memoryValidityOf(
   { copyFreshness }: Edge,
   source: SharedSource,

@@ -1,5 +1,6 @@
-// Stores an origin's response in its shard, while the client gets it. The lease from the lookup makes sure that only
-// one of many requests stores it, and only if no purge came between.
+// Cache fill: decides whether an origin's response is stored, and writes it to its shard while the client receives it.
+// The lease, a token that the shard granted at the lookup, ensures that only one of many requests stores it, and only
+// if there has been no purge since.
 
 import type { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
 import { lengthOf, type Segments, sliceOf } from '../../../core/cache/coalescing/segments.ts';
@@ -40,7 +41,7 @@ export type FillPlan =
       readonly tags: readonly string[];
       /** The expected length; null if only Content-Length, where present, specifies it. */
       readonly expectedBytes: number | null;
-      /** The stored part that the response is joined with. */
+      /** The stored partial response that this one is combined with. */
       readonly join: Join | null;
       /** True if the shard has the whole body: only its metadata is new. */
       readonly isStored: boolean;
@@ -167,8 +168,8 @@ function isFailedOverByRetry(ctx: RequestContext, fallback: string | null): bool
 }
 
 /**
- * The response to a POST that a later GET may get, as one command that purges the URL and stores it. null if there is
- * none. The whole body must have come already, since the purge must not wait for it.
+ * Returns one command that purges the URL and stores a POST's response for later GETs, or null if it cannot be stored.
+ * The full body must have arrived already, since the purge must not wait for it.
  */
 export function planPostFill(
   ctx: RequestContext,
@@ -210,7 +211,10 @@ export function planPostFill(
   };
 }
 
-/** null if the response is complete by itself, or was joined already. */
+/**
+ * Combines a range with the stored partial response. Returns null if there is nothing to combine, or the result would
+ * be too large.
+ */
 function joinedWith(
   ctx: RequestContext,
   part: PartialEntry | null,
@@ -247,13 +251,13 @@ const REQUEST_SPECIFIC_REASONS: ReadonlySet<NotStoredReason> = new Set<NotStored
   'error-to-odd-request',
 ]);
 
-/** Lets requests of this isolate that wait for the response have it, if they may. */
+/** Offers the response to the coalesced requests that wait for it in this isolate. */
 export function shareFill(ctx: RequestContext, plan: PlannedFill, body: SharedBody | Uint8Array): void {
   // A part that is still to be joined is not what the response's fields describe.
   if (plan.join === null) localFetchOf(ctx, plan)?.share({ stored: plan.stored, body }, ctx.edge.now());
 }
 
-/** null if no request here can wait for it, as for a fetch without a lease. */
+/** Returns null if no request in this isolate can wait for the fetch, as when it has no lease. */
 function localFetchOf(ctx: RequestContext, { key, token }: PlannedFill): LocalFetch | null {
   return holdsLease(ctx) ? ctx.edge.flights.localFetchById(key, fetchIdOf(token), ctx.edge.now()) : null;
 }

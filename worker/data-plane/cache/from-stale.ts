@@ -1,4 +1,5 @@
-// A stale stored response that becomes usable after the origin was contacted.
+// Prepares a stale cached response to be served after all, because the origin revalidated it (304) or failed
+// (stale-if-error). Its body is buffered if it is to be stored again.
 
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';

@@ -13,7 +13,7 @@ import { type RequestContext, withoutConditions } from '../request/request-conte
 import type { CacheResult } from './cache-result.ts';
 import { reusePolicyOf } from './reuse-policy.ts';
 
-/** undefined if there is nothing to update. Never rejects. */
+/** Returns undefined if there is nothing to update. Never rejects. */
 export function updateByHead(
   ctx: RequestContext,
   cached: CacheResult,
@@ -21,7 +21,7 @@ export function updateByHead(
 ): Promise<void> | undefined {
   if (ctx.request.method !== 'HEAD' || cached.type !== 'forward' || cached.stale === null) return undefined;
   const { stored, bodyBytes } = cached.stale;
-  // An update may make all variants of the URL stale, so fallback pools have no part in it.
+  // An update may make all variants of the URL stale, so responses of fallback pools neither cause nor receive one.
   if (fallbackOf(stored) !== null || ctx.fallbackNameOf(origin.pool) !== null) return undefined;
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;

@@ -1,6 +1,6 @@
-// The headers of hits, shared by all requests of one second: making them is the largest cost of a hit in memory. For
-// one stored response on one route they differ only in Age and the remaining lifetime, both in whole seconds, and in
-// whether the request waited for another's fetch.
+// Memoizes the response headers of cache hits, because building them is the largest cost of a hit in memory. For one
+// stored response on one route they differ only in Age and the remaining TTL, both in whole seconds, and in whether the
+// request was coalesced.
 import { ageSecondsOf, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { CacheStatus } from '../../../core/http/caching/cache-status.ts';
@@ -17,7 +17,8 @@ interface CachedHeaders {
 const lastHeaders = new WeakMap<StoredResponse, CachedHeaders>();
 
 /**
- * Gives the last headers if they still hold, else those that `make` returns. They are shared, so never change them.
+ * Returns the memoized headers if they are still valid, otherwise those that `make` builds. They are shared, so never
+ * change them.
  */
 export function hitHeaders(
   stored: StoredResponse,

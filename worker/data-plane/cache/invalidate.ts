@@ -1,5 +1,5 @@
-// Invalidates what a request has changed through the edge (RFC 9111 §4.4, RFC 9875 §3). The request's own route need not
-// cache: forms and admin pages usually have a route that does not.
+// Purges the cached responses that an unsafe request (POST, PUT, DELETE) has changed at the origin (RFC 9111 §4.4, RFC
+// 9875 §3). The request's own route need not cache: forms and admin pages usually have a route that does not.
 import { urlsToInvalidate } from '../../../core/cache/purging/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../core/cache/purging/response-tags.ts';
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';
@@ -31,7 +31,7 @@ export function invalidate(
   return purgeKeys(ctx, keys, tags, planPostFill(ctx, cached, origin));
 }
 
-/** Empty if no route caches the URL. Otherwise shards would get a write for each change of something that none stores. */
+/** Returns no keys if no route caches the URL, which spares the shards a purge of something that none stores. */
 function cachedKeysOf({ route, snapshot, requestedTarget }: RequestContext, url: string): readonly string[] {
   const target = parseTarget(url);
   if (target.type !== 'target') return [];

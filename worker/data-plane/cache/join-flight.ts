@@ -1,5 +1,6 @@
-// Request coalescing within an isolate: lets a waiting request use a response that another request is still fetching.
-// The shard must have confirmed that no purge came between, and the response must satisfy this request too.
+// Request coalescing within an isolate: lets a waiting request use a response that another request is still fetching (a
+// flight). The shard must have confirmed that there was no purge since the fetch began, and the response must satisfy
+// this request too.
 
 import { type FlightWaiter, waitsForLength } from '../../../core/cache/coalescing/flight-waiter.ts';
 import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
@@ -16,7 +17,7 @@ import type { CacheHit, KeyedLookup } from './cache-result.ts';
 
 export type Joined =
   | { readonly type: 'joined'; readonly hit: CacheHit; readonly confirmation: Confirmation }
-  /** Nothing has come yet, or only another variant. */
+  /** Nothing has arrived yet, or only another variant. */
   | { readonly type: 'wait' }
   /** The response cannot be used for this request, which must go to the origin itself. */
   | { readonly type: 'alone' };
@@ -32,7 +33,7 @@ export function joinFlight(ctx: RequestContext, wait: FlightWaiter, keyed: Keyed
   return hit.type === 'hit' ? { type: 'joined', hit, confirmation: { groupId, bookmark } } : hit;
 }
 
-/** The caller has made sure that no purge forbids the response. */
+/** Turns a shared response into a hit if it satisfies this request. The caller must have ruled out a purge. */
 export function hitOfShared(
   ctx: RequestContext,
   { stored, body }: SharedResponse,
@@ -76,7 +77,7 @@ export async function rangeFromFlight(
   const localFetch = edge.flights.runningLocalFetch(key, edge.now());
   if (localFetch === null || localFetch.response === null || !isRangeWithinReach(ctx, localFetch.response))
     return null;
-  // As for all that join a fetch, a majority must confirm that no purge came between.
+  // As for every request that joins a fetch, a linearizable read must confirm that there was no purge since it began.
   const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
     key,
     method,
@@ -111,7 +112,7 @@ export async function rangeFromFlight(
   return { hit: { ...hit, body: reader, bodyBytes: body.lengthBytes }, confirmation };
 }
 
-/** True for one range whose beginning has come or will come soon. */
+/** True for a single range whose first byte has arrived or will arrive soon. */
 function isRangeWithinReach({ fields }: RequestContext, { body }: SharedResponse): boolean {
   if (body instanceof Uint8Array) return true;
   if (body.lengthBytes === null) return false;

@@ -1,4 +1,5 @@
-// The keys under which responses of a URL may be stored: the URL's own, and those that the routes make of it.
+// Lists the cache keys under which responses of a URL may be stored, so that a purge of the URL reaches them all: the
+// URL's own key, and those that the routes' key rules derive from it.
 import { cacheKeyOf } from '../../../core/cache/cache-key.ts';
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';

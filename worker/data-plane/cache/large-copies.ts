@@ -1,4 +1,5 @@
-// Reads a popular large body from its shard into memory, so that it can be kept like a small one.
+// Large bodies in the isolate's memory cache: how large a cached body may be, whether a request can be served from one,
+// and reading a popular one from its shard into memory, so that it can be cached like a small one.
 import type { MemoryEntry } from '../../../core/cache/memory/memory-tier.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import type { Lookup } from '../../shards/cache-client.ts';

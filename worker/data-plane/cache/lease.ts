@@ -17,7 +17,10 @@ import { type CacheForward, discardBodies, type Miss } from './cache-result.ts';
 /** Well below the TTL of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
 
-/** False for a range request: it has a fill token, but no other request waits for it. */
+/**
+ * False for all but a full GET. A range request has a fill token (the permission to store), but no other request waits
+ * for it.
+ */
 export function holdsLease({ request: { method }, fields }: RequestContext): boolean {
   return method === 'GET' && !isPartialRequest({ method, fields });
 }
@@ -50,7 +53,10 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   };
 }
 
-/** A request keeps the snapshot that it began with, so `currentFallbackPool` never sees a backend's health status change. */
+/**
+ * The fallback pool in use by the latest health statuses. A request keeps the snapshot that it began with, so
+ * `currentFallbackPool` never sees them change.
+ */
 function latestFallback(ctx: RequestContext): string | null {
   const { edge, route, splitPool, target, received, clientIp, request } = ctx;
   const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
@@ -105,7 +111,10 @@ function keepAlive({ executionCtx }: RequestContext, heartbeat: () => void): () 
   };
 }
 
-/** Call for each piece of the body: a lease expires if nothing comes. */
+/**
+ * Returns a function to call for each piece of the body. It renews the lease, which therefore expires if the origin
+ * stalls.
+ */
 export function reportProgress(ctx: RequestContext, key: string, token: FillToken): () => void {
   if (!holdsLease(ctx)) return () => {};
   const { edge, snapshot, executionCtx } = ctx;
@@ -118,7 +127,7 @@ export function reportProgress(ctx: RequestContext, key: string, token: FillToke
   };
 }
 
-/** `failedPool`: the pool that has failed the fetch. The requests that wait for it then get the stale response. */
+/** Set `failedPool` if that pool has failed the fetch. The requests that wait for it then get the stale response. */
 export function releaseLeaseInBackground(
   ctx: RequestContext,
   { key, lease }: Leased,

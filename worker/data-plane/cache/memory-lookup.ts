@@ -1,6 +1,7 @@
-// Lookups and stores in the isolate's memory cache (L1). A copy stays usable beyond the staleness bound as long as the
-// response is fresh and recent replies from its shard show that no later change affects it
-// (core/replication/client/copy-freshness.ts).
+// Lookups and stores in the isolate's memory cache (L1), which holds copies of responses that are stored in shards. A
+// copy is usable for the staleness bound, the longest time that a purge may go unnoticed. It stays usable beyond that
+// while the response is fresh and recent replies from its shard show that no later change affects it
+// (core/replication/client/copy-freshness.ts). Hits request such replies ahead of time, in the background.
 
 import { lengthOf, type Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { MemoryLookupRequest } from '../../../core/cache/memory/memory-tier.ts';
@@ -23,7 +24,7 @@ import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { storeInDatacenter } from './datacenter-lookup.ts';
 import { canServeCachedBody, hitOfCopy } from './large-copies.ts';
 
-/** `expiresAt`: when the copy becomes stale, by this isolate's clock. */
+/** How long a copy stays usable. `expiresAt` is when it becomes stale, by this isolate's clock. */
 function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: number): ValidityExtension {
   return {
     expiresAt,
@@ -34,7 +35,10 @@ function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: numb
   };
 }
 
-/** Records what any lookup reply reveals about its group. */
+/**
+ * Records what a lookup reply reveals about recent changes in its shard, which extends the validity of copies from that
+ * shard.
+ */
 export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): void {
   const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
   if (copy === undefined || ageMs === null) return;
@@ -43,7 +47,9 @@ export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): 
   edge.refreshAhead.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
 }
 
-/** Counts a hit on a copy, and renews the copies of its group in the background if that is due. */
+/**
+ * Counts a hit on a copy, and revalidates all copies from its shard in the background if that is due (refresh-ahead).
+ */
 function revalidateAheadIfDue(
   ctx: RequestContext,
   keyed: KeyedLookup,
@@ -56,8 +62,9 @@ function revalidateAheadIfDue(
 }
 
 /**
- * Any lookup in the group will do. This one transfers no body and takes no lease. A group that is quiesced, or has one
- * replica, sends no heartbeats and serves bounded reads from an ever older state, so its primary must confirm.
+ * Any lookup in the replica group revalidates all of its copies. This one transfers no body and takes no lease. A group
+ * that is quiesced, or has one replica, sends no heartbeats and serves bounded reads from an ever older state, so its
+ * primary must confirm.
  */
 async function revalidateCopies(
   { edge, snapshot }: RequestContext,
@@ -88,8 +95,8 @@ async function revalidateCopies(
 }
 
 /**
- * Keeps a response that this isolate has stored, if it satisfies every request for its URL. So the next request needs
- * no lookup. A large body must first prove popular (large-copies.ts).
+ * Caches a response that this isolate has just written to the shard, if it satisfies every request for its URL, so that
+ * the next request needs no lookup. A large body must first prove popular (large-copies.ts).
  */
 export function cacheFillInMemory(
   { edge, snapshot, route }: RequestContext,
@@ -113,8 +120,8 @@ export function cacheFillInMemory(
 }
 
 /**
- * Returns null if the shard must be queried. `mayBeStale`: the request has not queried the shard yet, and will unless
- * another request does.
+ * Returns null if the shard must be queried. Set `mayBeStale` before the request has queried the shard: it then gets a
+ * stale copy if another request is revalidating it.
  */
 export function lookUpInMemory(
   ctx: RequestContext,
@@ -139,14 +146,16 @@ export function lookUpInMemory(
   else if (found === null && mayBeStale) found = memory.findStale(key, request, nowMs, policy);
   if (found === null) return null;
   const { held, ttlSeconds } = found;
-  // A copy that cannot be renewed was fetched while the shard was unreachable, so the shard cannot send its body.
+  // A copy that cannot be revalidated was fetched while the shard was unreachable, so the shard cannot send its body.
   const isOnlyInMemory = held.renewal === undefined && held.body instanceof Uint8Array;
   if (!isOnlyInMemory && !canServeCachedBody(ctx, keyed, held.body)) return null;
   revalidateAheadIfDue(ctx, keyed, held.renewal?.groupId, nowMs);
   return hitOfCopy(held, ttlSeconds);
 }
 
-/** Keeps a complete response that is the only variant, for as long as the staleness bound allows. */
+/**
+ * Caches a complete hit from the shard, in memory and in the data center's cache, if it is the only variant of its URL.
+ */
 export function cacheHitInMemory(
   ctx: RequestContext,
   key: string,

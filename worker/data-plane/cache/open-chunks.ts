@@ -1,5 +1,6 @@
-// Gives a hit that only names its chunks a stream of the bytes that the request needs. A download holds one chunk at a
-// time, which counts in the memory budget.
+// Opens the body of a large cache hit, which holds only the hashes of its chunks: streams the bytes that the request
+// needs from the data center's cache or the shard (read-chunks.ts). A download holds one chunk at a time, which counts
+// in the memory budget.
 
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import { respondFromStored } from '../../../core/cache/serving/respond.ts';

@@ -1,6 +1,8 @@
-// Purges on behalf of a client's request. The purge is logged, so a fetch that began before it cannot store the old response.
-// The caller waits for the purge, up to a limit: then the client reads nothing older afterwards. What is not confirmed by
-// then goes to the purge coordinator, and this isolate bypasses the shard for those URLs until it is done.
+// Purges cache keys and tags as a side effect of a visitor's request, such as a POST; the purge API is elsewhere. The
+// purge enters the shard's log, so a fetch that began before it cannot store the old response. The caller waits for it,
+// up to a limit, so that the client reads nothing older afterwards. What is not confirmed by then goes to the purge
+// coordinator, the Durable Object that retries purges, and this isolate bypasses the shard for those URLs until it is
+// done.
 import { type InvalidationBatch, SENDER_LOST_MS } from '../../../core/purging/pending-invalidations.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
@@ -19,7 +21,7 @@ const FOLLOW_MS = 20_000;
 export type Invalidation =
   | 'nothing-to-do'
   | 'done'
-  /** The response to the change is stored as what the URL shows now. */
+  /** The URL is purged, and the response to the request is stored in its place. */
   | 'done-and-stored'
   | 'not-confirmed';
 
@@ -52,7 +54,8 @@ export async function purgeKeys(
   if (confirmed?.every((isDone) => isDone)) return isStored ? 'done-and-stored' : 'done';
   edge.invalidations.add(unconfirmed, tags);
   retryInvalidations(ctx);
-  // Without a shard, isolates reuse their own fetches, and the client reads here next.
+  // While a shard is unreachable, isolates serve their own fetches from memory. Evict those, since the client will read
+  // here next.
   await evictInAllProcesses(edge, { keys: [...keys], marks: marksOfScopes({ tags }), seen: [] });
   edge.telemetry.event(
     {
@@ -66,7 +69,7 @@ export async function purgeKeys(
   return 'not-confirmed';
 }
 
-/** Sends what is pending in the background, unless another request does. */
+/** Sends unconfirmed purges to the coordinator in the background, unless another request does. */
 export function retryInvalidations({ edge, executionCtx }: RequestContext): void {
   if (edge.invalidations.needsSender(edge.now())) executionCtx.waitUntil(sendPending(edge));
 }
@@ -84,7 +87,7 @@ async function sendPending(edge: Edge): Promise<void> {
   invalidations.releaseSender();
 }
 
-/** Whether every shard has confirmed. Null if the coordinator may not have the purge. */
+/** Returns whether every shard has confirmed, or null if the coordinator may not have received the purge. */
 async function purgeBatch(edge: Edge, batch: InvalidationBatch): Promise<boolean | null> {
   const nothingElse = { prefixes: [], all: false, namespaces: [], soft: false };
   try {

@@ -1,5 +1,6 @@
-// Reads a body chunk by chunk: from the data center's cache, and what is missing there from the shard. Each chunk is
-// checked against its hash before it is used, so a client never gets damaged bytes, or a mix of two versions.
+// Reads a large cached body chunk by chunk: from the data center's cache, and what is missing there from the shard.
+// Each chunk is checked against its hash before it is used, so a client never gets damaged bytes, or a mix of two
+// versions.
 import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
@@ -13,9 +14,9 @@ type Stream = ReadableStream<Uint8Array>;
 /** None of these rejects. */
 export interface ChunkSources {
   find(hash: string): Promise<Stream | null>;
-  /** The bytes are only valid during the call. */
+  /** Stores a chunk in the data center's cache. The bytes are only valid during the call. */
   keep(hash: string, bytes: Uint8Array): void;
-  /** A stream that holds at least `span`, and what it does hold. */
+  /** Returns a stream that covers at least `span`, with the range that it does cover. */
   fromShard(span: ByteRange): Promise<{ readonly body: Stream; readonly span: ByteRange } | null>;
 }
 
@@ -101,7 +102,7 @@ async function fromShard(sources: ChunkSources, span: ByteRange): Promise<BodySo
   const sent = await sources.fromShard(span);
   if (sent === null) return null;
   const source = sourceOf(sent.body, rangeBytes(sent.span), SHARD_IDLE_MS);
-  // If it fails, so does the first chunk.
+  // If the skip fails, reading the first chunk fails too.
   await source.skip(span.first - sent.span.first);
   return source;
 }
@@ -110,7 +111,7 @@ function sourceOf(body: Stream, lengthBytes: number, idleMs: number): BodySource
   return new BodySource({ body, lengthBytes, first: null, isStored: true, idleMs });
 }
 
-/** False unless the next bytes of the source fill the chunk, and have the hash. */
+/** Reads the next bytes of the source into `chunk`. Returns false if they are too few or do not match the hash. */
 async function readVerifiedChunk(chunk: Uint8Array, source: BodySource, hash: string): Promise<boolean> {
   let at = 0;
   const isFull = await source.skip(chunk.byteLength, (piece) => {

@@ -1,9 +1,10 @@
-// Request coalescing across isolates: how a leader waits for a fetch that another isolate makes. The primary holds its
-// lookup open until the fetch ends.
+// Request coalescing across isolates: how a leader, the request that waits on behalf of the others in its isolate,
+// waits for a fetch that another isolate makes. The shard's primary holds its lookup open until the fetch ends (a long
+// poll).
 //
 // When a popular response expires, that would still be a call from every isolate. So a leader that waits at the shard
-// leaves a notice in its data center's cache, and the other isolates there wait for the copy that it will store. A
-// notice only makes requests wait: the usual rules decide whether the copy may be used.
+// leaves a notice, a short-lived entry in its data center's cache, and the other isolates there wait for the copy that
+// it will store. A notice only makes requests wait: the usual rules decide whether the copy may be used.
 
 import {
   type AwaitedVariant,
@@ -23,7 +24,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { lookUpInDatacenter } from './datacenter-lookup.ts';
 
-/** A leader shows the other requests of its isolate this often that it is alive. */
+/** How often a leader signals to the other requests of its isolate that it is alive. */
 const HEARTBEAT_MS = 50;
 /** The duration of one held lookup, plus the round trip to the shard. */
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
@@ -57,7 +58,7 @@ export class RemoteFetch {
     this.#request = request;
   }
 
-  /** False if the shard must be queried first. */
+  /** True if another isolate's fetch is known. Otherwise the shard must be queried first. */
   get isKnown(): boolean {
     return this.#token !== null || this.#notice === 'same-variant';
   }
@@ -72,7 +73,10 @@ export class RemoteFetch {
     this.#notice = 'unknown';
   }
 
-  /** What another isolate of the data center waits for, if this request needs the same and could use its copy. */
+  /**
+   * Reads the notice. Returns the variant that another isolate of the data center waits for, if this request needs the
+   * same and could use its copy.
+   */
   async findVariantAwaitedInDatacenter(): Promise<AwaitedVariant | null> {
     const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
@@ -129,13 +133,13 @@ export class RemoteFetch {
     const { platformCache } = this.#ctx.edge;
     const { key } = this.#keyed;
     await platformCache.leaveNotice(key, 'awaited', JSON.stringify(variant), NOTICE_SECONDS);
-    // The next hold renews it.
+    // The next held lookup renews the notice.
     if ((await holding).type === 'fetching') return;
     await sleep(COPY_WRITE_MS);
     await platformCache.leaveNotice(key, 'awaited', '', 1);
   }
 
-  /** Null if the request should do something else before `work` is done. */
+  /** Awaits `work` while sending heartbeats. Returns null if the request should stop waiting before it is done. */
   async #withHeartbeat<T>(work: Promise<T>): Promise<T | null> {
     for (;;) {
       const result = await within(work, HEARTBEAT_MS);

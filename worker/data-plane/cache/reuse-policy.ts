@@ -1,4 +1,5 @@
-// The part of a route's cache policy that is sent to the shard with every lookup.
+// Extracts the part of a route's cache policy that a shard needs to decide whether a stored response may be reused. It
+// is sent with every lookup.
 
 import type { LegacyRules, ReusePolicy } from '../../../core/cache/policy.ts';
 import { POOL_PART, ROUTE_PART } from '../../../core/cache/route-scope.ts';

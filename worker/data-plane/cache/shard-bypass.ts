@@ -1,6 +1,6 @@
 // Serves requests whose shard is unreachable: their fetches are coalesced (core/cache/coalescing/bypass-fetches.ts),
-// and the responses stay in the isolate's memory for the staleness bound. The usual rules decide what may be shared,
-// and with whom.
+// and the responses stay in the isolate's memory for the staleness bound (the longest time that a purge may go
+// unnoticed). The usual rules decide what may be shared, and with whom.
 //
 // HEAD and range requests use a running fetch of the full response, and otherwise share fetches of their own kind. One
 // range request goes first. If it starts no background fill (background-fill.ts), only equal ranges share a fetch.
@@ -71,7 +71,7 @@ export async function bypassShard(ctx: RequestContext, keyed: KeyedLookup): Prom
   }
 }
 
-/** For a fetch without a client. Null if another one is running. */
+/** Starts a coalesced fetch that has no client, such as a background fill. Returns null if another one is running. */
 export function leadFetch(ctx: RequestContext): Miss | null {
   const waiter = waiterOf(ctx);
   const running = ctx.edge.bypassFetches.join(waiter, ctx.edge.now());
@@ -123,7 +123,10 @@ export interface SharedBypass {
   finish(end: BodyEnd): Promise<void> | undefined;
 }
 
-/** Returns null if the leader's response can serve no other request. */
+/**
+ * Shares the response of the request that fetched (the leader) with the waiting ones. Returns null if it can serve no
+ * other request.
+ */
 export function shareBypass(
   ctx: RequestContext,
   running: BypassFetch,

@@ -1,5 +1,7 @@
-// Looks a request up beyond the isolate's memory: in the data center's cache, then in the shard. This is also the wait
-// loop of request coalescing: if another request is fetching the response, this one waits for it.
+// Looks a request up after a miss in the isolate's memory: in the data center's cache, then in the shard. This is also
+// the wait loop of request coalescing: one request gets the shard's lease (the permission to fetch and store the
+// response), and the others wait for its response. Requests that wait for the same key in an isolate form a flight,
+// whose leader queries the shard for all.
 
 import {
   type AwaitedVariant,
@@ -50,7 +52,7 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   const { edge, method, fields, route } = ctx;
   retryInvalidations(ctx);
   if (edge.invalidations.has(keyed.key)) return bypassShard(ctx, keyed);
-  // A request that is fetching the key has already checked for a copy.
+  // If another request is fetching the key, it has already checked the data center's cache.
   const mayUseCopies =
     allowsCopies(route.cache.consistency) && edge.flights.findBusyOrLocal(keyed.key, edge.now()) === null;
   const datacenterHit =
@@ -80,7 +82,7 @@ class ShardLookup {
   readonly #otherIsolateFetch: RemoteFetch;
   /** Identifies the request across repeated lookups. */
   readonly #requesterId: string;
-  /** What the client's session has seen. */
+  /** The log positions that the client's session has seen. */
   readonly #bookmark: Bookmark;
 
   constructor(ctx: RequestContext, keyed: KeyedLookup, isRangeRequest: boolean) {
@@ -195,7 +197,7 @@ class ShardLookup {
   async #queryShard(nowMs: number): Promise<Step> {
     const { route } = this.#ctx;
     const wait = this.#waiter;
-    // To join a fetch before its response is stored, a request must know what a majority of the shard knows.
+    // Joining a fetch before its response is stored needs a linearizable read, to rule out a purge.
     const confirmation = this.#mayWait ? wait.confirmationRequest(nowMs) : null;
     const level = confirmation === null ? route.cache.consistency : 'linearizable';
     const { lookup, sentAt } = await lookUpOnce(this.#ctx, nowMs, this.#lookupOptions(level));
@@ -337,7 +339,7 @@ const REQUEST_SPECIFIC_REASONS = new Set([
   'request-min-fresh',
 ]);
 
-/** What the client's session has seen. An unreadable bookmark counts as none. */
+/** The log positions that the client's session has seen. An unreadable bookmark counts as none. */
 export function sessionOf({ received }: RequestContext): Bookmark {
   const reading = decodeBookmark(fieldValue(received, 'roundel-bookmark') ?? '');
   return reading.type === 'bookmark' ? reading.bookmark : {};

@@ -1,5 +1,6 @@
-// Lets the isolates of a data center take turns to query the shard about a response within `stale-while-revalidate`.
-// Otherwise all of them would call the primary in the second in which a popular response goes stale.
+// Within `stale-while-revalidate`, lets only about one isolate of a data center per second query the shard about a
+// stale response, while the others serve their stale copy. They coordinate through a short-lived entry in the data
+// center's cache. Otherwise all of them would call the primary in the second in which a popular response goes stale.
 
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
@@ -8,8 +9,8 @@ import { lookUpInMemory } from './memory-lookup.ts';
 const TURN_SECONDS = 1;
 
 /**
- * For the request whose turn it is in its isolate: returns the stale copy if another isolate has just queried the
- * shard.
+ * Call for the request that would query the shard for its isolate. Returns the stale copy if another isolate has just
+ * done so. Otherwise claims the next second for this isolate and returns null.
  */
 export async function staleWhileOtherRevalidates(
   ctx: RequestContext,

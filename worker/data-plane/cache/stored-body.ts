@@ -1,5 +1,5 @@
-// The body of a response from the cache: all that is stored, one range of it, or several as multipart/byteranges (RFC
-// 9110 §14.6).
+// Builds the body that a client gets for a cache hit: all that is stored, one range of it, or several as
+// multipart/byteranges (RFC 9110 §14.6).
 
 import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
@@ -28,7 +28,10 @@ export function isShort(body: Held['body']): body is Uint8Array | null {
   return body === null || (body instanceof Uint8Array && body.byteLength <= INLINE_BODY_BYTES);
 }
 
-/** Call it when the response is made. Bodies that are left to the garbage collector cause full collections. */
+/**
+ * Frees a body that the runtime has copied. Call after the Response is built. Bodies that are left to the garbage
+ * collector cause full collections.
+ */
 export function freeCopiedBody({ body, isBodyUnshared, refresh }: CacheHit): void {
   // A refresh stores the body again if the origin confirms it.
   if (isBodyUnshared && refresh === null && body !== null && isShort(body)) free(body);

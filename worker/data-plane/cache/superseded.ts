@@ -1,4 +1,5 @@
-// Finds the stored response that a fetch supersedes, and removes it if nothing replaces it.
+// Decides whether an origin's response supersedes the stored one, by replacing it or by showing that it is withdrawn
+// (gone or protected), and purges the stored one if nothing is stored in its place.
 import type { CachePolicy } from '../../../core/cache/policy.ts';
 import type { Exchange, Storable } from '../../../core/cache/storing/storable.ts';
 import {

@@ -1,5 +1,6 @@
-// Records the decisions about one live request while they are made, so nothing is computed twice. Only requests that
-// are explained have a record; for all others it is null.
+// Records the decisions about one live request (route, rules, cache, pool, backends, attempts) while they are made, as
+// an explanation that an operator can read later. Only requests with an explain token and sampled ones have a record;
+// for all others it is null.
 
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import type { PassedOver } from '../../../core/config/routing/route-table.ts';

@@ -1,5 +1,5 @@
-// The edge's decisions about one request as data. `explain` works them out without acting; decision-record.ts records
-// them while they are made.
+// Types and helpers for an explanation, the data that shows an operator how the edge routes, caches and balances one
+// request. `explain` works the decisions out as a dry run; decision-record.ts records them for a live request.
 
 import type { Explained, ExplainedCandidate } from '../../../core/api/explain.ts';
 import { cacheKeyOf } from '../../../core/cache/cache-key.ts';

@@ -1,4 +1,5 @@
-// Decides which requests are explained: those that carry a token, and samples on routes that have sampling configured.
+// Decides which live requests have their decisions recorded as an explanation for operators (decision-record.ts): those
+// with a valid token in `Roundel-Explain`, and a random sample on routes that have sampling configured.
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -12,7 +13,10 @@ export function explainToken(received: Fields): string | undefined {
   return fieldValue(received, TOKEN_FIELD);
 }
 
-/** null if the token is not valid, which the client does not learn, or if too many explanations wait to be stored. */
+/**
+ * Returns null if the token is not valid, which the client does not learn, or if too many explanations wait to be
+ * stored.
+ */
 export async function recordByToken(
   edge: Edge,
   request: Request,
@@ -23,7 +27,7 @@ export async function recordByToken(
   return new DecisionRecord(edge.newRequestId(), 'token', startedAt, request.method, request.url);
 }
 
-/** null for nearly all requests. */
+/** Returns null unless the request is sampled. */
 export function recordAsSample(
   edge: Edge,
   request: Request,

@@ -1,5 +1,6 @@
-// Sends a request to one backend, and aborts it if the response headers do not come in time: a retry must not run
-// beside it.
+// Runs one send to a backend under a timeout for the response headers, and turns what goes wrong into an
+// `AttemptFailure`. A request that times out is aborted, so that a retry does not run beside it.
+// attempts/make-attempt.ts adds the accounting.
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';

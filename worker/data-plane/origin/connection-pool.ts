@@ -1,7 +1,7 @@
-// Keeps connections to backends open between requests, on plain workerd. A socket belongs to the request that opened
-// it, except in a Durable Object. So each process has one, without storage, in a Worker beside the edge, which calls it
-// through pooled-fetch.ts. (workerd's own pools do not serve: that of `fetch` takes Host from the URL, and an `external`
-// service has an address that is fixed at the start.)
+// A keep-alive pool of connections to backends, for self-hosted workerd. A socket belongs to the request that opened
+// it, except in a Durable Object. So each process runs the pool as one such object, without storage, in a Worker beside
+// the edge, which calls it through pooled-fetch.ts. (workerd's own pools do not serve: that of `fetch` takes Host from
+// the URL, and an `external` service has an address that is fixed at the start.)
 import { isIdleTimeout } from '../../../core/http/wire/keep-alive.ts';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';
@@ -23,7 +23,7 @@ interface Idle {
 }
 
 interface Backend {
-  /** The one used last is at the end, and is used next: the others can time out. */
+  /** The idle connections, reused last in, first out, so that the others can time out. */
   readonly idle: Idle[];
   noReuseUntil: number;
 }

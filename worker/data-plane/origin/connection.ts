@@ -1,4 +1,5 @@
-// One connection to a backend over a plain socket.
+// One TCP or TLS connection to a backend, with a connect timeout and buffered reads. It carries the HTTP requests that
+// are sent over a socket rather than with `fetch`.
 import { connect } from 'cloudflare:sockets';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { nextReadBuffer, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
@@ -18,7 +19,7 @@ export interface ConnectOptions extends SocketAddress {
 export class Connection {
   readonly writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #socket: Socket;
-  /** The default reader gets only a few KiB for each read. */
+  /** A BYOB reader, because the default one gets only a few KiB for each read. */
   readonly #reader: ReadableStreamBYOBReader;
   #buffer = new ArrayBuffer(PIECE_BYTES_MIN);
   #ahead: Promise<Uint8Array | null> | null = null;

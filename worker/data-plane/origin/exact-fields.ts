@@ -1,6 +1,7 @@
-// Keeps the bytes of header fields that are not UTF-8, such as a file name in Latin-1. JavaScript cannot hold them as
-// text; only the runtime's own Headers can. On plain workerd, a second Worker converts between the two
-// (worker/processes/byte-echo.ts). Elsewhere, as on Cloudflare, such fields are passed on as UTF-8.
+// Preserves header values that are not UTF-8, such as a file name in Latin-1, when a request goes over a socket.
+// JavaScript cannot hold them as text; only the runtime's own Headers can. On self-hosted workerd, a second Worker
+// converts between raw bytes and Headers (worker/processes/byte-echo.ts). Elsewhere, as on Cloudflare, such values are
+// passed on as UTF-8.
 import { env } from 'cloudflare:workers';
 import type { Fields } from '../../../core/http/fields.ts';
 import { wireBytes, wireText } from '../../../core/http/wire/message-bytes.ts';

@@ -1,5 +1,5 @@
-// Reads the first bytes of a short body before anything goes to the client. Mostly they are the whole body. If they
-// do not come, the request can still be tried elsewhere.
+// Reads the first bytes of an origin's short body before anything goes to the client. Mostly they are the whole body.
+// If they do not arrive, the request can still be retried at another backend.
 import { discard } from '../../../runtime/discard.ts';
 import { hasNoContent, type OriginResponse } from './origin-message.ts';
 

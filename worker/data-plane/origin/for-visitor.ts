@@ -1,6 +1,7 @@
-// Replaces the backend's address by the visitor's in an origin's response (core/http/forwarding/rewrite-backend-addresses.ts). This happens
-// before the response is stored: the cache key has the visitor's scheme and host, so the stored response is right for
-// all who get it.
+// Replaces the backend's address by the site's public one, as the visitor requested it, in response headers such as
+// Location (like nginx's `proxy_redirect`; core/http/forwarding/rewrite-backend-addresses.ts). This happens before the
+// response is stored: the cache key has the visitor's scheme and host, so the stored response is right for all who get
+// it.
 import { withVisitorsAddress } from '../../../core/http/forwarding/rewrite-backend-addresses.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';

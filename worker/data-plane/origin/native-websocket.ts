@@ -1,6 +1,6 @@
-// A WebSocket with a custom Host header on plain workerd. JavaScript can neither pause a WebSocket nor see its send queue
-// (https://github.com/cloudflare/workerd/issues/988), so only a connection that the runtime itself relays has
-// backpressure. The Worker beside the edge (worker/processes/byte-echo.ts) opens one.
+// Opens a WebSocket to a backend with a custom Host header, on self-hosted workerd. JavaScript can neither pause a
+// WebSocket nor see its send queue (https://github.com/cloudflare/workerd/issues/988), so only a connection that the
+// runtime itself relays has backpressure. The Worker beside the edge (worker/processes/byte-echo.ts) opens one.
 import { env } from 'cloudflare:workers';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import type { UpgradeFailure, UpgradeTarget } from '../../processes/byte-echo.ts';

@@ -1,4 +1,4 @@
-// Requests to origins and their responses, whichever way they are sent.
+// Types and helpers for requests to origins and their responses, common to all transports: fetch, socket and binding.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 import { fieldsOf } from '../request/headers.ts';
@@ -27,11 +27,11 @@ export interface OriginRequest {
   /** The request's own headers, if they have been read already. */
   readonly lines?: Fields;
   readonly backend: RuntimeBackend;
-  /** The Host field for the backend; undefined = the one of its URL. */
+  /** The Host header for the backend; undefined means the host of its URL. */
   readonly host: string | undefined;
   /** Path and query for this backend. */
   readonly target: string;
-  /** All that the origin gets besides Host and framing, by every transport. */
+  /** All headers that the origin gets, besides Host and framing. */
   readonly fields: Fields;
   /** The body of `request`, or a copy of it. */
   readonly body: OriginBody;

@@ -1,5 +1,5 @@
-// The request target and Host for a backend. The route's prefixes and the backend's base path change the path; all
-// other bytes stay as the client sent them.
+// Computes the request target (path and query) and the Host header that a backend gets. The route's prefixes and the
+// backend's base path change the path; all other bytes stay as the client sent them.
 import { usualSpelling } from '../../../core/http/url/url-spelling.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 

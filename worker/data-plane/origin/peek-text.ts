@@ -1,4 +1,5 @@
-// Reads a short body from a copy of its response, so that the response can still be passed on.
+// Reads a short body from a clone of its response, so that the response can still be passed on. send-by-fetch.ts uses
+// it to recognize Cloudflare's own error pages.
 import { discard } from '../../../runtime/discard.ts';
 import { within } from '../../../runtime/waiting.ts';
 
@@ -6,8 +7,8 @@ import { within } from '../../../runtime/waiting.ts';
 const PEEK_MS_MAX = 1_000;
 
 /**
- * Null if the body is longer, slow or broken, or has an encoding that the runtime cannot decode. Afterwards
- * `response.body` is another stream.
+ * Returns null if the body is longer than `bytesMax`, slow or broken, or has an encoding that the runtime cannot
+ * decode. Afterwards `response.body` is another stream.
  */
 export async function peekText(response: Response, bytesMax: number): Promise<string | null> {
   const encoding = response.headers.get('content-encoding');

@@ -1,5 +1,6 @@
-// The messages between the edge and the connection pool. Request and response heads travel as JSON in one header, so
-// that the runtime changes nothing in them; the response body is passed as the body.
+// The messages between the edge and its keep-alive connection pool, which runs in another Worker (connection-pool.ts).
+// Request and response heads travel as JSON in one header, so that the runtime changes nothing in them; the response
+// body is passed as the body.
 import type { ResponseHead } from '../../../core/http/wire/response-head.ts';
 import type { SocketRequest } from './socket-fetch.ts';
 

@@ -1,4 +1,5 @@
-// `socketFetch` over a connection that is kept open, on plain workerd (connection-pool.ts).
+// Sends a request without a body to a backend over a keep-alive connection, by calling the connection pool
+// (connection-pool.ts). Only self-hosted workerd has one.
 import { env } from 'cloudflare:workers';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';

@@ -1,5 +1,6 @@
-// Puts the values of a route's secrets into a request that is about to be sent. Until then its headers have only labels
-// (core/site-rules/header-templates.ts), so no value can reach the cache, an explanation or a log.
+// Puts the values of a route's secrets into the headers of a request that is about to be sent to an origin. Until then
+// those headers hold only labels, placeholders that name the secret (core/site-rules/header-templates.ts), so no value
+// can reach the cache, an explanation or a log.
 import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { isSecretReference } from '../../../core/secret-reference.ts';

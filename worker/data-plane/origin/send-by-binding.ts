@@ -1,5 +1,6 @@
-// Sends a request to a backend through its binding (core/origins/binding.ts). Cloudflare's proxy is not in between, so
-// every error is the backend's own. The bound Worker's cache may be.
+// Sends a request to a backend through a Worker binding, such as a service binding, instead of the network
+// (core/origins/binding.ts). Cloudflare's proxy is not in between, so every error is the backend's own. The bound
+// Worker's cache may still be in between.
 import { type Binding, boundOrigin, failureOfBinding } from '../../../core/origins/binding.ts';
 import { boundCacheStatus, UNCACHED } from '../../../core/origins/platform-cache.ts';
 import type { Service } from '../../isolate/runtime-pool.ts';

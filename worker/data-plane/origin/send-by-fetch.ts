@@ -52,7 +52,10 @@ export async function sendByFetch(
   return response.status < 400 ? response : rejectPlatformError(platform, base);
 }
 
-/** Uses the Host field's name as the URL's, which reaches the backend if both names are in the Worker's own zone. */
+/**
+ * Sends a custom Host header, which fetch cannot set: the URL gets that host name, and `resolveOverride` points it at
+ * the backend. This works only if both names are in the Worker's own zone.
+ */
 export async function sendRenamed(origin: OriginRequest): Promise<OriginResponse> {
   const { backend, host = '' } = origin;
   const cf = { ...UNCACHED, resolveOverride: hostnameOf(backend.origin) };

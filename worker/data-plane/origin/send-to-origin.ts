@@ -1,5 +1,6 @@
-// Sends one request to one backend, through its binding, or else by fetch or over a socket (core/origins/transport.ts). If
-// Cloudflare refuses one of these two, the other is used if possible.
+// Chooses the transport for one request to one backend, and sends it: through the backend's Worker binding if it has
+// one, otherwise by fetch or over a raw socket (core/origins/transport.ts). If Cloudflare refuses one of the last two,
+// the other is used if possible.
 import { fieldValue } from '../../../core/http/fields.ts';
 import { authenticatesConnection } from '../../../core/http/wire/keep-alive.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';

@@ -1,6 +1,6 @@
-// An HTTP/1.1 request over a plain socket, for what the runtime's fetch cannot send: a Host field that differs from
-// the URL (`hostHeader`), and paths that fetch would encode again. It costs more CPU than fetch. core/ makes the
-// request and reads the response (request-head.ts, response-reader.ts).
+// A small HTTP/1.1 client over a raw socket, for requests to backends that the runtime's fetch cannot send: a Host
+// header that differs from the URL (`hostHeader`), and paths that fetch would encode again. It costs more CPU than
+// fetch. core/ serializes the request and parses the response (request-head.ts, response-reader.ts).
 import {
   chunkBytes,
   LAST_CHUNK,
@@ -16,7 +16,7 @@ export interface SocketRequest extends Omit<RequestHead, 'body' | 'keepsAlive'>,
   readonly body: ReadableStream<Uint8Array> | null;
   /** Length of the body; null if unknown. */
   readonly bodyBytes: number | null;
-  /** For a WebSocket. Its fields are in `fields`, too. */
+  /** Set for a WebSocket. Its headers are in `fields`, too. */
   readonly handshake?: Handshake | null;
 }
 

@@ -1,6 +1,6 @@
-// A WebSocket over a socket, for backends whose Host field fetch cannot send: the handshake of RFC 6455 §4.1, then
-// messages between the client's WebSocket and the backend's frames (core/http/wire/websocket-frames.ts). Used only where
-// native-websocket.ts is not available.
+// Proxies a WebSocket over a raw socket, for backends whose Host header fetch cannot send: performs the handshake of
+// RFC 6455 §4.1, then relays messages between the client's WebSocket and the backend's frames
+// (core/http/wire/websocket-frames.ts). Used only where native-websocket.ts is not available.
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { Http1ProtocolError, type ResponseHead } from '../../../core/http/wire/response-head.ts';
 import type { ResponsePart } from '../../../core/http/wire/response-reader.ts';
@@ -14,7 +14,7 @@ import {
 } from '../../../core/http/wire/websocket-frames.ts';
 import { headersOf } from '../request/headers.ts';
 
-/** Each of the two connections has its own: the runtime agrees on extensions with the client. */
+/** Headers that apply to one hop and are not passed on: the runtime negotiates extensions with the client by itself. */
 const CONNECTION_FIELDS = new Set([
   'upgrade',
   'content-length',
@@ -54,8 +54,8 @@ function withoutConnectionFields(fields: Fields): Fields {
 }
 
 /**
- * The 101 response for the client, with its end of the WebSocket. Rejects if the backend did not accept the handshake
- * properly.
+ * Starts relaying, and returns the 101 response with the client's end of the WebSocket. Rejects if the backend did not
+ * accept the handshake properly.
  */
 export async function completeUpgrade(
   head: ResponseHead,

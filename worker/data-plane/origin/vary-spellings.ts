@@ -1,5 +1,6 @@
-// Extends an origin's Vary by the other spellings of its names that the request had. Otherwise the response to
-// "X_Tenant: a" would be stored for all who send no X-Tenant.
+// Guards against cache poisoning: if the request has another spelling of a header that the origin's Vary names, adds
+// that spelling to Vary. Some origins read "X_Tenant" as "X-Tenant", so the response to "X_Tenant: a" would otherwise
+// be stored for all who send no X-Tenant.
 import { type Fields, fieldLines } from '../../../core/http/fields.ts';
 import { unvariedSpellings } from '../../../core/http/forwarding/header-names.ts';
 import { editHeaders, fieldsOf } from '../request/headers.ts';

@@ -1,5 +1,6 @@
-// Selects a backend through the load balancing core, passing it the strategy's key, the condition of each backend, and
-// the backends that were already tried.
+// Chooses a backend of a pool for one attempt. It collects what the load balancer in core/ needs: the strategy's hash
+// key, each backend's health and limits, the client's affinity, and the backends that were already tried. It reserves
+// nothing; attempts/permit.ts does.
 import type { HealthState } from '../../../core/load-balancing/health/health.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import {
@@ -22,7 +23,7 @@ import { selectionLayers } from '../../isolate/pool-layers.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { ClientAffinity } from './client-affinity.ts';
 
-/** What a selection depends on. `Visit` satisfies this interface. */
+/** What a selection depends on. `RequestContext` satisfies this interface. */
 export interface SelectionContext extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */
@@ -59,8 +60,8 @@ export interface Panic {
 }
 
 /**
- * `tried`: indexes of the backends that this request has tried. `isRefused`: the last one has refused it, so another one
- * is drawn.
+ * `tried` lists the indexes of the backends that this request has tried. Set `isRefused` if the last one has shed the
+ * request, so that another one is drawn.
  */
 export function chooseBackend(
   ctx: SelectionContext,

@@ -1,6 +1,6 @@
 // Chooses the pool for a request: the route's own, or one of its traffic split. Pool failover: if that pool has no
-// healthy backend, the chain of fallback pools is followed to the first that has one. If none has, the first pool's
-// panic rules decide.
+// healthy backend, the chain of fallback pools is followed to the first that has one. If none has, the request stays in
+// the first pool, whose panic mode may use an unhealthy backend.
 
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { cookieValue } from '../../../core/http/named-values.ts';

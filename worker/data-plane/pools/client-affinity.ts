@@ -20,7 +20,7 @@ export interface ClientAffinity {
   /** The pool whose backends are meant. */
   readonly pool: RuntimePool;
   readonly signer: AffinitySigner;
-  /** null if the client has no valid cookie. */
+  /** The backend and expiry that the client's cookie names; null if it has no valid cookie. */
   readonly held: HeldAffinity | null;
   readonly pinned: Pinned | null;
 }
@@ -81,7 +81,10 @@ export async function affinityCookie(
 
 const aliases = new WeakMap<AffinitySigner, WeakMap<Pool, readonly string[]>>();
 
-/** The aliases of a pool's backends by index, made once for each secret and version of the pool. */
+/**
+ * The aliases (opaque names used in cookies) of a pool's backends by index, computed once for each secret and version
+ * of the pool.
+ */
 async function aliasesOf(signer: AffinitySigner, pool: RuntimePool): Promise<readonly string[]> {
   const ofSigner = aliases.get(signer) ?? new WeakMap<Pool, readonly string[]>();
   aliases.set(signer, ofSigner);

@@ -1,8 +1,8 @@
 // Counts a request as in flight at a backend, for the concurrency limit and load-aware strategies, and makes sure that
 // it is released. If a client disconnects before the response headers arrive, the runtime stops the request's code
 // without running `finally`, so an abort listener releases it. A listener takes a twentieth of a short request's time.
-// So where no selection depends on the count, only long-running requests get one, and the permits of the others expire
-// by themselves.
+// So where no selection depends on the count, only long-running requests get one, and the others are counted by an
+// entry (a permit) that expires by itself.
 import type { BackendState } from '../../isolate/backend-state.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 

@@ -1,5 +1,6 @@
-// Keeps a client in the pool of a split that gave it an affinity cookie. Its key may change, as an address does, and
-// another pool would be another version of the application, without its session.
+// Sticky sessions across a traffic split (weighted pools, as in a canary release): keeps a client in the pool that gave
+// it an affinity cookie. The key that the split hashes, such as its IP address, may change, and another pool would be
+// another version of the application, without its session.
 import type { Pool, Route } from '../../../core/config/schema/schema.ts';
 import { cookieValues } from '../../../core/http/named-values.ts';
 import { poolsWithWeight } from '../../../core/load-balancing/selection/traffic-split.ts';
@@ -13,7 +14,7 @@ const stickyPools = new WeakMap<Route, readonly StickyPool[]>();
 
 /**
  * The first pool with a weight for which the client has a valid cookie. The route's own pool comes last, since other
- * routes may hand out its cookie too. Null at once if there is no cookie to verify.
+ * routes may hand out its cookie too. Returns null synchronously if there is no cookie to verify.
  */
 export function stickySplitPool(
   signer: AffinitySigner | null,

@@ -1,4 +1,4 @@
-// Checks a request's target and size before anything else uses them.
+// Validates a request's target (its URL), Host header and header size before anything else uses them.
 
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { isHeaderBlockTooLarge } from '../../../core/http/request-limits.ts';

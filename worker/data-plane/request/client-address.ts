@@ -1,5 +1,5 @@
-// Reads the peer's address from the runtime and from CF-Connecting-IP. core/http/forwarding/visitor.ts decides which to
-// trust.
+// Reads the IP address of a request's sender from the runtime's connection data and from CF-Connecting-IP.
+// core/http/forwarding/visitor.ts decides which to trust as the client's.
 import type { Requester } from '../../../core/config/routing/route-table.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { type Peer, visitorOf } from '../../../core/http/forwarding/visitor.ts';

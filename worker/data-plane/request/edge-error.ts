@@ -64,7 +64,10 @@ export function forVisitor(error: EdgeError, requestId: string): EdgeError {
   return { ...error, detail };
 }
 
-/** `problem` begins with the field within the route. Clients see it too, so the route has its index and not its id. */
+/**
+ * `problem` begins with the path of the setting within the route. Clients see it too, so the route is named by its
+ * index and not its id.
+ */
 export function secretUnavailable({ routes }: Config, { id }: Route, problem: string): EdgeError {
   const index = routes.findIndex((route) => route.id === id);
   return { code: 'secret-unavailable', detail: `routes[${index}].${problem}` };

@@ -1,6 +1,6 @@
-// Converts between the runtime's Headers and the lists of fields that core/ works with. Making Headers from a list is
-// expensive (1–2 µs a line) and copying them is cheap, so changes are applied to a copy. That also keeps the bytes of
-// unchanged lines.
+// Converts between the runtime's Headers and `Fields`, the lists of [name, value] header lines that core/ works with.
+// Making Headers from a list is expensive (1–2 µs a line) and copying them is cheap, so changes are applied to a copy.
+// That also keeps the bytes of unchanged lines.
 import type { Fields } from '../../../core/http/fields.ts';
 
 /** Names in lower case. The runtime joins lines of one name, except Set-Cookie. */

@@ -1,4 +1,5 @@
-// The header fields for origins. The cache compares these, since a response can vary only by what the origin saw.
+// Builds the request headers that an origin gets, from the client's headers and the route's settings. The cache matches
+// Vary against these, since a response can vary only by what the origin saw.
 import type { Requester } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
@@ -11,7 +12,7 @@ import { filterCookies } from '../../../core/http/forwarding/request-filters.ts'
 import type { Target } from '../../../core/http/url/target.ts';
 import type { EdgeSnapshot } from '../../isolate/edge.ts';
 
-/** `changes`: those of the route, with placeholders filled. */
+/** The last parameter holds the route's header changes, with placeholders filled. */
 export function outboundFields(
   { request, cache }: Route,
   { scheme, host }: Target,

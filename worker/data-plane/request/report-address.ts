@@ -1,4 +1,5 @@
-// Reports an ignored CF-Connecting-IP. If a proxy that is not listed sends it, all clients share that proxy's address.
+// Records an event for the operator when a CF-Connecting-IP header is ignored because its sender is not a trusted
+// proxy. That hints at a misconfiguration, in which all clients share that proxy's address.
 import { canonicalIp } from '../../../core/http/ip.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { RequestContext } from './request-context.ts';

@@ -1,4 +1,6 @@
-// The context of one request in the data plane: what every step may use, and the state that is reported in the metrics.
+// The context of one routed request, which every step of the data plane receives: the request, its route, the
+// configuration snapshot, the isolate's services (`edge`) and lazily derived values such as the cache key.
+// `RequestState` is its mutable part, which the steps fill in for the final response, metrics and logs.
 
 import { type KeyedUrl, keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { withFallback } from '../../../core/cache/fallback.ts';
@@ -49,7 +51,7 @@ export interface RequestContextInit {
   readonly state: RequestState;
   /** The request's method. */
   readonly method: string;
-  /** Null: no limit. */
+  /** The size limit of the request body; null if there is none. */
   readonly bodyBytesMax: number | null;
 }
 
@@ -79,7 +81,7 @@ export class RequestContext {
   affinity: ClientAffinity | null = null;
   /** On a route with `session` consistency: what the client's session has seen. Set when a shard has replied. */
   session: Bookmark | null = null;
-  /** All attempts, in the order in which they ended. null if there was none, or only one that succeeded. */
+  /** All attempts, in the order in which they ended. Null if there was none, or only one that succeeded. */
   attempts: AttemptRecord[] | null = null;
   #ownFields: Fields;
   #fields: Fields | null = null;
@@ -112,7 +114,7 @@ export class RequestContext {
     this.isUpgrade = isWebSocketHandshake(received);
   }
 
-  /** The fields that origins get, which the cache compares. Expensive, so they are made when first used. */
+  /** The headers that origins get, which the cache compares. Expensive, so they are built when first used. */
   get fields(): Fields {
     if (this.#fields === null) {
       const outbound = outboundFields(this.route, this.target, this.requester, this.snapshot, this.changes);
@@ -122,12 +124,15 @@ export class RequestContext {
     return this.#fields;
   }
 
-  /** Those of `fields` that do not depend on the client (core/http/forwarding/forward-fields). */
+  /**
+   * Those of `fields` that do not depend on the client's address or connection, and are cheap
+   * (core/http/forwarding/forward-fields).
+   */
   get ownFields(): Fields {
     return this.#ownFields;
   }
 
-  /** Expensive, so it is determined when first used. */
+  /** The end client, behind any trusted proxies. Expensive, so it is determined when first used. */
   get visitor(): Visitor {
     this.#visitor ??= visitorOn(this.route, this.target, this.requester);
     return this.#visitor;
@@ -263,15 +268,15 @@ export interface RequestState {
   exposesBackend: boolean;
   /** null if the request is not explained. */
   record: DecisionRecord | null;
-  /** Requests to backends. */
+  /** The number of requests sent to backends. */
   attempts: number;
-  /** null unless the request has waited for the configuration. */
+  /** Null unless the request has waited for the configuration. */
   speculativeLookup: SpeculativeLookup | null;
   /** null until the request has a route. */
   ctx: RequestContext | null;
   /** The stored response that is served, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
-  /** null on a route without rules of its own. */
+  /** Null on a route without access rules or error pages. */
   ruled: ResponseFinalizer | null;
   /** null on a route without `cors`. */
   cors: CorsDecision | null;

@@ -1,6 +1,7 @@
-// A speculative lookup, sent while its request still waits for the configuration check, so that a hit takes one round
-// trip instead of two. It takes no lease and stores no copy. Its result is used only if the request, once it is routed
-// by the checked configuration and has passed its rules, would send the same lookup to the same group.
+// Holds the result of a speculative cache lookup, which ../speculative-lookup.ts sends while its request still waits
+// for the configuration check, so that a hit takes one round trip instead of two. That lookup takes no lease and caches
+// nothing. Its result is used only if the request, once it is routed by the checked configuration and has passed its
+// rules, would send the same lookup to the same shard.
 import { jsonEquals } from '../../../core/config/schema/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -46,7 +47,10 @@ export class SpeculativeLookup {
     this.#pending = pending.catch(() => null);
   }
 
-  /** Returns null if the shard must be queried: the lookup differs, or the result is not a hit. */
+  /**
+   * Returns the result at most once. Returns null if the shard must be queried: the lookup differs, or the shard
+   * replied with a miss.
+   */
   async take(signature: object): Promise<LookupResult | null> {
     if (this.#isConsumed) return null;
     this.#isConsumed = true;
@@ -66,7 +70,7 @@ export class SpeculativeLookup {
   }
 }
 
-/** A shard that has just failed is not waited for twice. */
+/** True for a hit or a shard failure: neither needs a second lookup. */
 function isFinal(lookup: Lookup | ShardFailure): boolean {
   return lookup.type !== 'decision' || lookup.decision.type === 'hit';
 }

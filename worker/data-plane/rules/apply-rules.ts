@@ -1,5 +1,6 @@
-// The rules of a route, applied in the order of core/config/routing/rule-order.ts before the request reaches the cache
-// or a pool.
+// Applies a route's rules (IP allow and deny lists, CORS preflight, rate limit, basic auth, fixed response) before the
+// request reaches the cache or a pool, in the order of core/config/routing/rule-order.ts. Guards are other routes whose
+// access rules apply as well, such as one that protects an equivalent URL.
 
 import { wildcardsOf } from '../../../core/config/routing/route-matcher.ts';
 import type { Requester } from '../../../core/config/routing/route-table.ts';
@@ -20,7 +21,7 @@ import { checkRateLimit } from './check-rate-limit.ts';
 import { corsReason, handlePreflight } from './cors-preflight.ts';
 import { routeContentType } from './route-headers.ts';
 
-/** Null: the request passes. `received`: its headers as the client sent them. */
+/** Returns null if the request passes. `received` holds its headers as the client sent them. */
 export async function applyRules(
   ctx: RequestContext,
   guards: readonly Guard[],
@@ -101,7 +102,10 @@ const RULES: Record<SiteRule, Apply> = {
   },
 };
 
-/** `targets`: the URL that the client requested, then that of the request. */
+/**
+ * The values for the placeholders of a fixed response or error page. `targets` holds the URL that the visitor
+ * requested, then the one that this request names, which a proxy may have changed.
+ */
 export function fillingOf(
   route: Route,
   targets: readonly [Target, Target],

@@ -1,4 +1,5 @@
-// The `basicAuth` rule of a route.
+// Enforces a route's `basicAuth` rule: checks the request's HTTP Basic credentials against the configured password
+// hashes, and throttles repeated failures.
 
 import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
@@ -8,7 +9,7 @@ import { clientNetwork } from '../../../core/site-rules/client-network.ts';
 import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** Null: the request passes. `received`: its headers as the client sent them. */
+/** Returns null if the request passes. `received` holds its headers as the client sent them. */
 export async function checkBasicAuth(
   { edge, snapshot }: RequestContext,
   route: Route,
@@ -35,7 +36,10 @@ export async function checkBasicAuth(
   };
 }
 
-/** Returns `users` itself if it has no secret. The problem does not name the user, because clients see it. */
+/**
+ * Resolves the hashes that are given as secrets. Returns `users` itself if there are none. The problem does not name
+ * the user, because clients see it.
+ */
 export function hashesOf(
   users: Readonly<Record<string, TextOrSecret>>,
   env: object,
@@ -49,7 +53,7 @@ export function hashesOf(
   return { users: Object.fromEntries(hashes), problem: secrets.problem };
 }
 
-/** By object: a route may have thousands of users. */
+/** Memoized, because a route may have thousands of users. */
 const areLiteral = new WeakMap<object, boolean>();
 
 function isLiteral(users: Readonly<Record<string, TextOrSecret>>): users is Readonly<Record<string, string>> {

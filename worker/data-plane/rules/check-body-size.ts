@@ -1,12 +1,12 @@
-// Enforces `request.bodyBytesMax` as far as the headers allow. A body of unknown length is counted while it is sent
-// (origin/send-body.ts).
+// Enforces a route's limit on the request body (`request.bodyBytesMax`) by Content-Length, before anything is
+// forwarded. A body of unknown length is counted while it is sent (origin/send-body.ts).
 import type { Fields } from '../../../core/http/fields.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import { bodyBytesOf, bodyOf } from '../origin/origin-message.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** Null: the request passes. */
+/** Returns null if the request passes. */
 export function checkBodySize({
   bodyBytesMax,
   request,
@@ -19,7 +19,7 @@ export function checkBodySize({
   return refusalOf(method, received, bodyBytesMax);
 }
 
-/** For a request that has a body. */
+/** Describes the check for an explanation. Call only for a request that has a body. */
 export function bodySizeLine(method: string, received: Fields, bytesMax: number): RuleLine {
   const refusal = refusalOf(method, received, bytesMax);
   const reason = refusal?.detail ?? `the body limit is ${bytesMax} bytes`;

@@ -1,4 +1,5 @@
-// The `rateLimit` rule of a route.
+// Enforces a route's `rateLimit` rule and collects the RateLimit headers for the response. Requests are counted in this
+// isolate alone (scope "edge"), or against a counter in a Durable Object that all edges share.
 import { homeOf } from '../../../core/config/named-objects.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
@@ -10,7 +11,7 @@ import type { GlobalCounter } from '../../isolate/rate-limits.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** Counts the request against the limit of `route`. Null: it passes. */
+/** Counts the request against the limit of `route`. Returns null if it passes. */
 export async function checkRateLimit(
   ctx: RequestContext,
   route: Route,

@@ -1,4 +1,5 @@
-// What the rules of a route would do with a request, without counting it.
+// A dry run of apply-rules.ts for `explain`: reports what each rule of a route (addresses, CORS, rate limit, basic
+// auth, fixed response) would do with a request. The request is not counted against the rate limit.
 
 import { rulesOf, type SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';

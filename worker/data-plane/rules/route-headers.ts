@@ -1,5 +1,6 @@
-// Puts a route's headers on a response, as the last step. The part that is the same for all clients is already in the
-// prepared headers of a hit; the part for one request is only ever put on its own response.
+// Applies a route's `response.setHeaders` and `response.removeHeaders`, as the last step. Literal values are the same
+// for all clients, so they are put into the memoized headers of cache hits beforehand. Templates are filled for each
+// request, and only ever put on its own response.
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { withoutCorsHeaders } from '../../../core/site-rules/cors.ts';
@@ -37,11 +38,14 @@ export function routeContentType(route: Route): string | undefined {
   return fieldValue([...literals, ...templates], 'content-type');
 }
 
-/** The TTL of a fixed redirect is meant for that redirect. */
+/**
+ * True for errors, responses of a fallback pool and temporary redirects. The route's own fixed redirect is not
+ * transient: its TTL is meant for that redirect.
+ */
 const isTransientAs = (status: number, { isFallback, ruled }: RequestState): boolean =>
   status >= 400 || isFallback || (isTemporaryRedirect(status) && ruled?.isFixed !== true);
 
-/** For headers that the hits of one stored response share. */
+/** Applies the literal values to the headers that the hits of one stored response share. */
 export function prepareRouteHeaders(
   { route, state }: RequestContext,
   headers: Headers,
@@ -53,7 +57,7 @@ export function prepareRouteHeaders(
   if (rules !== null) applyLiterals(headers, rules, { isTransient, hasOwnBody: false, nowMs });
 }
 
-/** `hasOwnBody`: an error of the edge, or an error page, whatever its status. */
+/** Set `hasOwnBody` for an error of the edge or an error page, whatever its status. */
 export function applyRouteHeaders(
   ctx: RequestContext,
   response: Response,

@@ -1,4 +1,5 @@
-// Applies a route's rules to the response: adds the RateLimit headers, and replaces errors with error pages.
+// The response side of a route's rules (apply-rules.ts is the request side): adds the RateLimit headers, and replaces
+// error responses with the route's custom error pages.
 
 import type { Fields } from '../../../core/http/fields.ts';
 import { errorPageFor } from '../../../core/site-rules/error-pages.ts';

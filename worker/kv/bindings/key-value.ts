@@ -1,5 +1,6 @@
-// Key-value data for Workers that use this one as a library, without HTTP and tokens. Methods and results are those of
-// a Workers KV namespace, so that code written for one keeps working. Conditions, tags and sums are additions.
+// The key-value API for Workers that import Roundel as a library, without HTTP or tokens. Methods and results follow a
+// Workers KV namespace, so that code written for one keeps working. Conditional writes, purge tags, counters, locks and
+// aggregates are additions.
 import { waitUntil } from 'cloudflare:workers';
 import { BYTES, keyBytesProblem, TEXT } from '../../../core/entry-rules.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
@@ -20,9 +21,9 @@ export interface KeyValue {
   /** Does not buffer a large value. */
   get(key: string, type: 'stream'): Promise<ReadableStream<Uint8Array> | null>;
   get<Value = unknown>(key: string, type: 'json'): Promise<Value | null>;
-  /** With the value's tag, for `ifMatch`. */
+  /** Returns the value with its ETag, for `ifMatch`. */
   getWithEtag(key: string): Promise<{ readonly value: string; readonly etag: string } | null>;
-  /** The new value's tag; null if the condition does not hold, and nothing was changed. */
+  /** Returns the new ETag, or null if the condition does not hold and nothing was changed. */
   put(
     key: string,
     value: string | ArrayBuffer | ArrayBufferView,
@@ -32,11 +33,11 @@ export interface KeyValue {
   increment(key: string, by?: number, options?: EntryOptions): Promise<number>;
   /** True if the key existed and the condition held. */
   delete(key: string, options?: { readonly ifMatch?: string }): Promise<boolean>;
-  /** Another lifetime for the same value and tag. True if the key existed and the condition held. */
+  /** Sets a new TTL and keeps the value and ETag. True if the key existed and the condition held. */
   touch(key: string, options: TouchOptions): Promise<boolean>;
   /**
    * Creates an entry that is never removed before its TTL expires; null if the key exists. `touch` and `delete` with
-   * the lock's tag renew and release it.
+   * the lock's ETag renew and release it.
    */
   lock(key: string, options: LockOptions): Promise<Lock | null>;
   /** In the order of the keys' UTF-8 bytes, at most 1,000 at once. */
@@ -55,7 +56,7 @@ export interface EntryOptions {
 }
 
 export interface PutOptions extends EntryOptions {
-  /** Write only if this is the tag of the current value. */
+  /** Write only if this is the current ETag. */
   readonly ifMatch?: string;
   /** Write only if there is no such key. */
   readonly ifAbsent?: boolean;
@@ -64,7 +65,7 @@ export interface PutOptions extends EntryOptions {
 export interface TouchOptions {
   /** The new TTL in whole seconds, from this moment. With null the entry stays until it is deleted. */
   readonly expirationTtl: number | null;
-  /** Only if this is the tag of the current value. */
+  /** Change the TTL only if this is the current ETag. */
   readonly ifMatch?: string;
 }
 
@@ -78,8 +79,8 @@ export interface LockOptions {
 export interface Lock {
   readonly etag: string;
   /**
-   * Greater than that of every earlier holder. What the lock protects should refuse a lower one than it has seen. null
-   * after more than a hundred replacements of the shard.
+   * The fencing token, which is greater than that of every earlier holder. The protected resource should refuse a lower
+   * one than it has seen. null after more than a hundred replacements of the shard.
    */
   readonly fence: number | null;
 }
@@ -119,11 +120,11 @@ export interface GroupTotals {
   readonly name: string;
   readonly count?: number;
   readonly bytes?: number;
-  /** Of the values that are whole numbers, as are `min` and `max`. */
+  /** `sum`, `min` and `max` cover only the values that are integers. */
   readonly sum?: number;
   readonly min?: number | null;
   readonly max?: number | null;
-  /** How many values are no whole numbers. */
+  /** How many values are not integers. */
   readonly notIntegers?: number;
   readonly [reducer: `reducer:${string}`]: unknown;
 }
@@ -176,7 +177,7 @@ export function createKeyValue(env: Env, namespace: string): KeyValue {
     },
 
     async touch(key, { expirationTtl, ifMatch }) {
-      // Without types, it may be missing.
+      // A JavaScript caller may omit the TTL, which must be rejected.
       const ttlMs = expirationTtl === null ? null : settingsOf({ expirationTtl: expirationTtl ?? 0 }).ttlMs;
       return (await write({ op: 'touch', key, condition: conditionOf(ifMatch), ttlMs })) !== null;
     },

@@ -1,5 +1,5 @@
-// What the methods of a bound namespace do (kv-namespace.ts): the interface of Workers KV over the key-value store.
-// https://developers.cloudflare.com/kv/api/
+// Implements the Workers KV interface over Roundel's key-value store, for the service binding in kv-namespace.ts, which
+// loads this file on first use. https://developers.cloudflare.com/kv/api/
 
 import { BYTES, TEXT } from '../../../core/entry-rules.ts';
 import { edgeOf } from '../../isolate/compose.ts';

@@ -1,5 +1,6 @@
-// Converts arguments as Workers KV does, and refuses what it refuses, with its status codes and messages, since code
-// may match on them: https://developers.cloudflare.com/kv/platform/limits/
+// Validates and converts the arguments of the Workers KV compatible binding (kv-namespace.ts). It rejects what Workers
+// KV rejects, with the same status codes and messages, since code may match on them:
+// https://developers.cloudflare.com/kv/platform/limits/
 
 import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/entry-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../../runtime/read-stream.ts';
@@ -55,7 +56,10 @@ export function checkedKeys(keys: readonly unknown[]): string[] {
   return [...new Set(keys.map((key) => checkedKey(key, 'GET_BULK')))];
 }
 
-/** The options with their defaults. `isBulk`: of several keys. An unknown type of one key counts only if it has a value. */
+/**
+ * Returns the options with their defaults. `isBulk` is true for a read of several keys. For a single key, an unknown
+ * type is rejected later, and only if the key has a value.
+ */
 export function checkedGet(
   options: ValueType | GetOptions | null | undefined,
   isBulk: boolean,

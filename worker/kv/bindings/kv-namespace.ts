@@ -1,5 +1,5 @@
-// The entrypoint by which other Workers bind a namespace as if it were one of Workers KV: code that was written for that runs
-// on it unchanged. What it needs is loaded with the first call, since most deployments have no such binding.
+// The service binding entrypoint by which other Workers use a key-value namespace as if it were Workers KV, with their
+// code unchanged. The implementation is loaded on the first call, since most deployments have no such binding.
 import { WorkerEntrypoint } from 'cloudflare:workers';
 import type { Env } from '../../types/env.ts';
 import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';

@@ -1,4 +1,5 @@
-// The endpoint that counts and sums the entries of a namespace by group. Each shard aggregates its own entries.
+// The HTTP endpoint that aggregates (count, sum and others) the entries of a key-value namespace, grouped by key
+// prefix. Each shard aggregates its own entries.
 import * as z from 'zod';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { GROUPS_MAX, TOTALS } from '../store/kv-totals.ts';

@@ -1,5 +1,6 @@
-// The call for batches of key-value operations: at most a hundred, with one round trip for each shard concerned. Each
-// succeeds or fails by itself, in the order of the batch for one key, or all of them are one atomic write.
+// The HTTP endpoint for a batch of up to 100 key-value operations. By default there is one round trip for each shard
+// involved, each operation succeeds or fails by itself, and those on one key run in order. With `atomic`, they are
+// all-or-nothing writes.
 import * as z from 'zod';
 import { type BatchResult, resultsSchema } from '../../../core/api/kv.ts';
 import { parseEntityTagList } from '../../../core/http/caching/etag.ts';

@@ -1,5 +1,5 @@
-// Calls for single keys of key-value data: GET, HEAD, PUT, DELETE and increment. The shards check lifetimes,
-// conditions and levels of consistency.
+// The key-value HTTP endpoints for a single key: GET, HEAD, PUT, DELETE, increment and touch. The shards enforce TTLs,
+// conditions and consistency levels. The exported list also includes key-value endpoints from other files.
 import * as z from 'zod';
 import { BYTES } from '../../../core/entry-rules.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -193,7 +193,7 @@ function download(value: ReadableStream<Uint8Array>, bytes: number): ReadableStr
   return readable;
 }
 
-/** With the request's condition and idempotency key. Throws if nothing was done. */
+/** Writes with the request's condition and idempotency key. Throws if nothing was written. */
 async function write(store: KvStore, { headers }: Request, wanted: Write): Promise<Done> {
   const outcome = await store.write(
     { ...wanted, condition: writeCondition(headers) },

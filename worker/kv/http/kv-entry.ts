@@ -1,5 +1,5 @@
-// The calls for editors: one reads a key with its type, TTL, tags and metadata, the other changes some of these and keeps
-// the rest. PUT would replace them all.
+// The key-value HTTP endpoints for tools that edit an entry. GET reads a key with its type, TTL, tags and metadata;
+// PATCH changes some fields and keeps the rest, whereas a PUT would replace them all.
 import * as z from 'zod';
 import { type Entry, entrySchema } from '../../../core/api/kv-entry.ts';
 import { collectionText } from '../../../core/redis/collection-text.ts';
@@ -106,7 +106,10 @@ async function entryOf(store: KvStore, key: string): Promise<Entry> {
   };
 }
 
-/** On condition that the key is still as it was read. The shard itself keeps the TTL, so it does not drift. */
+/**
+ * Builds the write, on condition that the key is still as it was read. The shard itself keeps an unchanged TTL, so it
+ * does not drift.
+ */
 function writeOf(key: string, found: KvEntry, patch: Patch): Write {
   const { meta, isHeld } = found;
   const { contentType = meta.contentType, tags = found.tags } = patch;
@@ -122,7 +125,7 @@ function writeOf(key: string, found: KvEntry, patch: Patch): Write {
   return { op: 'update', key, condition, of, value: value ?? found.body, ttlMs };
 }
 
-/** Null if the patch has none. */
+/** Returns null if the patch does not set a value. */
 function newValueOf(
   { meta: { redis = 'string' } }: KvEntry,
   { value, valueBase64 }: Patch,

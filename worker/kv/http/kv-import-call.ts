@@ -1,4 +1,5 @@
-// The call behind `roundel kv import`: a batch of entries with the metadata and the large values of Workers KV.
+// The HTTP endpoint behind `roundel kv import`. It stores a batch of entries and, unlike PUT, accepts the metadata and
+// the large values that Workers KV allows.
 
 import * as z from 'zod';
 import { type Operation, operation } from '../../api/operation.ts';

@@ -1,5 +1,5 @@
-// The call that lists the keys of a namespace in order, page by page, or with `watch=1` streams their changes. A listing
-// is no snapshot: changes made meanwhile may or may not appear.
+// The HTTP endpoint that lists the keys of a key-value namespace in order, page by page, or with `watch=1` streams
+// their changes as server-sent events. A listing is not a snapshot: changes made meanwhile may or may not appear.
 import * as z from 'zod';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
@@ -104,7 +104,7 @@ export async function watchEntries(
   return new Response(readable, { headers: WATCH_HEADERS });
 }
 
-/** null: the client begins now. */
+/** Returns the bookmark from which to resume, or null if the watch starts from the present. */
 function lastEventId({ headers }: Request): Bookmark | null {
   const text = headers.get('last-event-id');
   if (text === null || text === '') return null;

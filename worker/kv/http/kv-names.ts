@@ -1,4 +1,5 @@
-// The calls that list the namespaces, and the groups of one, page by page. Only those with a live entry exist.
+// The HTTP endpoints that list the key-value namespaces, and the key groups (`?group=`) of one namespace, page by page.
+// Only those with a live entry are listed.
 import * as z from 'zod';
 import {
   type GroupList,

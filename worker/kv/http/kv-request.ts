@@ -1,4 +1,5 @@
-// Reads the parameters and headers of key-value calls.
+// The schemas and parsers for the query parameters and headers that the key-value HTTP endpoints share: tags,
+// consistency, write conditions and idempotency keys.
 import * as z from 'zod';
 import { keyProblem } from '../../../core/entry-rules.ts';
 import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
@@ -105,7 +106,10 @@ export function conditionOf(ifMatch: TagCondition): Condition {
   return { type: 'etag', etags: ifMatch.map(({ opaque }) => opaque) };
 }
 
-/** Refuses parts and coded values (RFC 9110 §14.4, §8.4): they would be stored as if they were whole and plain. */
+/**
+ * Rejects Content-Range and Content-Encoding (RFC 9110 §14.4, §8.4): the body would be stored as if it were complete
+ * and unencoded.
+ */
 export function rejectPartialOrEncodedBody(headers: Headers): void {
   if (headers.has('content-range'))
     throw badHeader('Content-Range', 'is not supported: a value is stored whole');

@@ -1,4 +1,5 @@
-// Schemas for the TTL of an entry, as clients write it: `ttl` in whole seconds, or `ttlMs`.
+// The schemas that the key-value HTTP endpoints share for an entry's TTL, which clients give as `ttl` in whole seconds
+// or as `ttlMs`.
 import * as z from 'zod';
 import { TTL_MAX_SECONDS } from '../../../core/entry-rules.ts';
 import { TTL_MESSAGE } from '../store/kv-address.ts';

@@ -1,4 +1,5 @@
-// The store that a call addresses, and its refusals as problems.
+// Helpers for the key-value HTTP endpoints: opens the `KvStore` that a request addresses, and turns unsuccessful
+// outcomes into HTTP errors.
 import type { Call } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { inSession } from '../../api/session.ts';
@@ -18,7 +19,7 @@ export function withStore(
   });
 }
 
-/** Why nothing was done with the key. */
+/** Returns the error response for an operation that had no effect on the key. */
 export function refusalOf(outcome: Exclude<KeyOutcome, Done>, { namespace }: KvStore, key: string): Problem {
   if (outcome.type === 'failed') return outcome.problem;
   if (outcome.type === 'absent') {

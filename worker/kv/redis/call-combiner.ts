@@ -1,5 +1,5 @@
-// Sends the jobs of a hot key to its shard's combiner (combiner.ts). The call is made once: the combiner keeps nothing by
-// which it could know a repeat.
+// Sends the Redis jobs (commands or transactions) for a hot key to the combiner, the Durable Object that batches them
+// across isolates (combiner.ts). The call is never retried, because the combiner could not recognize a duplicate.
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
 import type { JobResult, RedisJob } from '../../../core/redis/jobs.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -9,7 +9,7 @@ import type { Database } from './database.ts';
 import { keyOf } from './redis-errors.ts';
 import type { JobWithInputs } from './run-jobs.ts';
 
-/** Time for a failover, and for the batch before. */
+/** Allows for a failover, and for the batch ahead of this one. */
 const TIMEOUT_MS = 25_000;
 
 export interface CombinerRequest {
@@ -27,7 +27,7 @@ export interface CombinerReply {
 }
 
 interface Forwarded {
-  /** None if the jobs have not run. */
+  /** Empty if the jobs have not run. */
   readonly outcomes: readonly (JobResult | { readonly thrown: Problem })[];
   readonly isShared?: boolean;
   readonly hasFailed?: boolean;

@@ -1,6 +1,7 @@
-// The combiner batches the Redis jobs that several isolates have for one hot key. There is one object for each shard,
-// in the region of its first replica. It is a client of the shard like any edge and stores nothing, so safety never
-// depends on there being only one, and the primary runs no commands or scripts.
+// The combiner is a Durable Object that batches the Redis jobs (commands or transactions) of several isolates for one
+// hot key, so that they do not conflict. There is one for each shard, in the region of its first replica. It is a
+// client of the shard like any edge and stores nothing, so safety never depends on there being only one, and the
+// primary runs no commands or scripts.
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { keysOf } from '../../../core/redis/run.ts';

@@ -1,5 +1,6 @@
-// The state of a RESP connection: authentication, protocol and transaction. The user name is the namespace, the password
-// a token that may use key-value data.
+// Executes the requests of one Redis (RESP) connection and holds its state: authentication, protocol version, selected
+// database, and MULTI and WATCH. The AUTH user name is the namespace, and the password a token that may use key-value
+// data.
 
 import {
   integerOf,
@@ -46,7 +47,7 @@ export class RedisConnection {
   /** Null outside of a transaction. */
   #queued: RedisRequest[] | null = null;
   #queuedBytes = 0;
-  /** A queued command was refused: the transaction is, too. */
+  /** True once a command was rejected while queuing, so that EXEC fails too. */
   #isAborted = false;
   readonly #watched = new WatchedKeys();
 
@@ -179,14 +180,14 @@ export class RedisConnection {
       if (isAborted) throw new RedisError('EXECABORT Transaction discarded because of previous errors.');
       return (await this.#requireStore().runTogether(queued, watched)) ?? NULL_ARRAY;
     }
-    // These two leave the transaction as it is.
+    // These two errors do not abort the transaction.
     if (name === 'MULTI') return { error: 'ERR MULTI calls can not be nested' };
     if (name === 'WATCH') return { error: 'ERR WATCH inside MULTI is not allowed' };
     if (name !== 'UNWATCH' && this.#connectionCommand(name) !== null) {
       throw new RedisError('ERR Command not allowed inside a transaction');
     }
     const known = await forTransaction(this.#requireStore(), request);
-    // Throws for what could not run.
+    // Throws for an unknown command or a wrong number of arguments.
     keysOf([known]);
     if (!this.#isAborted) {
       this.#queuedBytes += requestBytes(known);

@@ -1,5 +1,5 @@
-// One Redis database as entries of the key-value store: reads keys into a Keyspace, and writes its changes on condition
-// that the keys are still as they were read.
+// Stores one Redis database in the key-value store, with optimistic concurrency: it loads keys into an in-memory
+// Keyspace for commands to run on, and commits the changes on condition that the keys are still as they were read.
 import type { Need } from '../../../core/redis/commands/command.ts';
 import { type Change, type Entry, type Head, Keyspace } from '../../../core/redis/commands/keyspace.ts';
 import { type Sliced, WorkMeter } from '../../../core/redis/commands/work.ts';
@@ -25,13 +25,13 @@ export type Watched = ReadonlyMap<string, KeySnapshot>;
 export interface Loaded {
   readonly readings: ReadonlyMap<string, Reading>;
   readonly hasValues: boolean;
-  /** Conditions by which the commit notices every change of a watched key. Null: one has changed already. */
+  /** The conditions by which the commit detects any change of a watched key. Null if one has changed already. */
   readonly guards: ReadonlyMap<string, Condition> | null;
 }
 
 /** Clocks that differ by less are taken to agree. */
 const SKEW_MS = 1_000;
-/** A write that waited for a failover began its TTL this much later. */
+/** A write that waited for a failover may have started its TTL up to this much later. */
 const LATE_MS = 10_000;
 /** The cost of making a key's write, besides encoding its value. */
 const WRITE_STEPS = 500;
@@ -51,7 +51,7 @@ export class Database {
     return policyOf((await snapshotOf(this.caller)).config.redis?.maxmemoryPolicy, this.kv.namespace);
   }
 
-  /** Takes `hold` off the writes if the namespace evicts. */
+  /** Removes `hold` (no eviction before expiry) from the writes if the namespace's policy allows eviction. */
   async applyEvictionPolicy(writes: readonly Write[]): Promise<readonly Write[]> {
     const isHeld = (write: Write) => 'hold' in write && write.hold === true;
     if (!writes.some(isHeld) || (await this.policy()) === 'noeviction') return writes;

@@ -60,7 +60,9 @@ export async function executeCommand(store: RedisStore, request: Request): Promi
   return command.run(store, args);
 }
 
-/** A command as a transaction runs it. Throws for those that would not be atomic there. */
+/**
+ * Prepares a command for a transaction, turning EVALSHA into EVAL. Throws for commands that would not be atomic there.
+ */
 export async function forTransaction(store: RedisStore, request: Request): Promise<Request> {
   const [name = ''] = request;
   if (namespaceCommand(name) === null) return withScriptText(store, request);
@@ -74,7 +76,10 @@ function namespaceCommand(name: string): NamespaceCommand | null {
   return Object.hasOwn(NAMESPACE_COMMANDS, upper) ? (NAMESPACE_COMMANDS[upper] ?? null) : null;
 }
 
-/** All names that match, as they were at one moment in each shard. */
+/**
+ * Implements KEYS. It retries until all pages of each shard were read at the same log position, so the result is a
+ * snapshot per shard.
+ */
 async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
   const [prefix, filter] = [prefixOf(pattern), filterOf(store, pattern)];
   for (let tries = 0; tries < LISTINGS_MAX; tries++) {
@@ -108,7 +113,7 @@ function filterOf({ caller }: RedisStore, pattern: string) {
   };
 }
 
-/** What all names that match begin with, so that only those are read. */
+/** Returns the pattern's literal prefix, so that only keys with that prefix are read. */
 const prefixOf = (pattern: string): string => textOf(literalPrefix(pattern)) ?? '';
 
 /** Shared by all connections, since clients have pools. */

@@ -1,10 +1,14 @@
-// Splits a large JSON array, so that it can be parsed piece by piece.
+// Splits the JSON array of a large stored Redis collection into smaller arrays, so that it can be parsed with pauses
+// for other requests (stored-value.ts).
 
 const [QUOTE, BACKSLASH, COMMA, OPEN, CLOSE] = [...'"\\,[]'].map((char) => char.charCodeAt(0));
 
 const decoder = new TextDecoder();
 
-/** Shorter arrays, as JSON of at least `pieceBytes` each, with all items in their order. The items contain no objects. */
+/**
+ * Yields JSON arrays of about `pieceBytes` or more, which together hold all items in order. The items must contain no
+ * objects.
+ */
 export function* splitJsonArray(json: Uint8Array, pieceBytes: number): Generator<string> {
   for (let start = 0; start < json.length; ) {
     const end = json.length - start <= pieceBytes ? json.length : endOfPiece(json, start, start + pieceBytes);

@@ -1,7 +1,7 @@
-// Per-key queues that batch the Redis jobs of one isolate, so that jobs that write the same key do not conflict. A
-// request that finds the queue without a leader runs one batch for all, even if its client has left; each of the others
-// waits with a timer of its own. A key for which other isolates compete is hot: its jobs go to the shard's combiner,
-// which queues them in the same way.
+// Per-key queues that batch the Redis jobs (commands or transactions) of one isolate, so that writes to the same key do
+// not conflict. A request that finds the queue without a leader runs one batch for all, even if its client has left;
+// each of the others waits with a timer of its own. If other isolates compete for a key, it is hot: its jobs go to the
+// combiner, a Durable Object that queues them in the same way for all isolates.
 import type { JobResult } from '../../../core/redis/jobs.ts';
 import { requestBytes } from '../../../core/redis/limits.ts';
 import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
@@ -17,9 +17,15 @@ const BATCH_BYTES_MAX = 256 * 1024;
 /** Jobs on larger values stay in their isolate: the replies might not fit into one call. */
 const FORWARDED_VALUE_BYTES_MAX = 1024 * 1024;
 const TICK_MS = 250;
-/** The runtime may end a request without notice. Others lead after this much silence, which is safe at any time... */
+/**
+ * The runtime may end a request without notice. After this much silence from the leader, another request takes over,
+ * which is safe at any time.
+ */
 const LEADER_SILENT_MS = 2_000;
-/** ...and after this much they give up on the jobs that it took, or on its own. */
+/**
+ * After this much silence from a request, the others give up on the jobs that it took as leader, and on those that it
+ * queued.
+ */
 const GONE_MS = 20_000;
 /**
  * A key stays hot for this long after its last conflict with another writer, or after it was last shared at the
@@ -29,13 +35,13 @@ const HOT_MS = 2_000;
 const COMBINER_PAUSE_MS = 10_000;
 const HOT_KEYS_MAX = 1_000;
 
-/** `replies: null`: a watched key has changed. */
+/** `replies` is null if a watched key has changed. */
 export type JobOutcome = JobResult | { readonly replies: null } | { readonly thrown: unknown };
 
 export interface QueuedJob extends JobWithInputs {
   readonly keys: readonly string[];
   readonly watched?: Watched | undefined;
-  /** It has reached the combiner. */
+  /** True if the job is already at the combiner, so it must not be forwarded again. */
   readonly isForwarded?: boolean;
 }
 
@@ -149,7 +155,7 @@ class KeyQueues {
     };
     const resign = () => {
       if (queue.leader === leader) queue.leader = null;
-      // If that one is gone, the others notice at their next tick.
+      // Wakes the next request in line. If that one has ended, the others notice at their next tick.
       queue.waiting[0]?.owner.wake();
     };
     let outcomes: readonly JobOutcome[] = [];
@@ -205,7 +211,10 @@ class KeyQueues {
     return next;
   }
 
-  /** The next batch need not wait for this one: the combiner orders them. No outcomes: the jobs did not run. */
+  /**
+   * Sends the jobs to the combiner. It resigns first, because the combiner orders batches and the next need not wait.
+   * Returns no outcomes if the jobs did not run.
+   */
   async #forward(
     database: Database,
     key: string,

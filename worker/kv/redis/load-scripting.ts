@@ -1,4 +1,5 @@
-// Loads the Lua interpreter, which an isolate needs only once a script comes.
+// Loads the Lua interpreter lazily and registers it with the EVAL command. An isolate needs it only once a Redis script
+// arrives.
 import { provideScripting } from '../../../core/redis/commands/eval.ts';
 
 export async function loadScripting() {

@@ -1,12 +1,13 @@
-// Lets other requests run during long Redis work. Awaiting a promise is not enough, nor is a call to an object in the same
-// process: the runtime polls its sockets only when it has to wait. The work is counted, since the clock stands still meanwhile.
+// Yields to other requests during long Redis work. Awaiting a promise is not enough, nor is a call to an object in the
+// same process: the runtime polls its sockets only when it has to wait. The work is counted in steps, since the clock
+// stands still while code runs.
 import { SLICE_STEPS, type Sliced, type WorkMeter } from '../../../core/redis/commands/work.ts';
 import { yieldToRequests } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 
-/** To parse a command, find its keys and pass its reply on. */
+/** The cost of parsing a command, finding its keys and passing its reply on. */
 export const COMMAND_STEPS = 1_000;
-/** A call to a shard, which may run on the same thread. */
+/** The cost of a call to a shard, which may run on the same thread. */
 export const SHARD_CALL_STEPS = 30_000;
 
 export class Pacer {

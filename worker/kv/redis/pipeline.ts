@@ -75,7 +75,10 @@ function batchRunnerFor(request: Request): BatchRunner | null {
   return quickWrite(request) === null ? null : writeTogether;
 }
 
-/** Null if one of the commands is wrong, or if they cannot go together: nothing was done then. */
+/**
+ * Returns null if a command is invalid or they cannot be batched. Nothing was written then, and they must run one by
+ * one.
+ */
 async function tryBatch(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
   try {
     return await run();

@@ -1,11 +1,12 @@
-// The most usual writes as single commands of the log, which need not read first.
+// The fast path for the most common Redis writes (SET, INCR, DEL and their variants): translates each to a single
+// key-value write, which needs no read first.
 import { OK, type Reply } from '../../../core/redis/commands/reply.ts';
 import type { Request } from '../../../core/redis/run.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import type { Declined, Done, Write } from '../store/kv-writes.ts';
 import { encodeString, replacementOf } from './stored-value.ts';
 
-/** Made when it is needed: a value may be large. */
+/** Builds the write lazily, because encoding a large value is costly. */
 type QuickWrite = (key: string) => Write;
 
 export function quickReply({ op }: Write, outcome: Done | Declined): Reply {
@@ -13,7 +14,7 @@ export function quickReply({ op }: Write, outcome: Done | Declined): Reply {
   return outcome.type === 'done' ? (outcome.sum ?? OK) : null;
 }
 
-/** Null: the command needs to read its key, or is wrong. */
+/** Returns null if the command must read its key first, or is invalid. */
 export function quickWrite([name = '', key, ...args]: Request): QuickWrite | null {
   if (key === undefined) return null;
   const [value, ...options] = args;

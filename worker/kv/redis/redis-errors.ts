@@ -1,4 +1,5 @@
-// The store's problems, and keys that it cannot hold, in the words of Redis.
+// Translates errors of the key-value store into Redis errors, and converts a Redis key to a store key, with a Redis
+// error if the store cannot hold it.
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { Problem } from '../../api/problem.ts';
@@ -11,7 +12,7 @@ export function keyOf(binary: string): string {
   return text;
 }
 
-/** Other errors stay as they are. */
+/** Converts the store errors that Redis clients should see as replies. Returns other errors unchanged. */
 export function redisError<Other>(error: Other): Other | RedisError {
   if (!(error instanceof Problem)) return error;
   switch (error.code) {

@@ -1,5 +1,6 @@
-// Redis commands over one database. The most usual writes go straight to the log, reads need no queue, and all else is a
-// job for the queue of its keys (key-queues.ts). Each command and each transaction is atomic.
+// Runs Redis commands on one database and chooses the path for each. The most common writes go straight to the shard,
+// reads run at once, and everything else is a read-modify-write job in the queue of its keys (key-queues.ts). Each
+// command and each transaction is atomic.
 import { isRead } from '../../../core/redis/command-table.ts';
 import { notAnInteger, RedisError, type Reply, wrongType } from '../../../core/redis/commands/reply.ts';
 import { databaseOf } from '../../../core/redis/databases.ts';
@@ -23,7 +24,7 @@ import { kindOf } from './stored-value.ts';
 
 /** Fewer writes to several shards go one by one: a two-phase commit costs as much as several, and locks its keys. */
 const ACROSS_SHARDS_MIN = 16;
-/** Refusals of a transaction that some of its writes may escape when they go alone. */
+/** Errors after which nothing was written, and some of the writes may still succeed one by one. */
 const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable', 'out-of-memory'];
 
 export class RedisStore {
@@ -32,7 +33,7 @@ export class RedisStore {
   readonly namespace: string;
   readonly database: Database;
   readonly kv: KvStore;
-  /** Of SCAN (core/redis/scan-cursors). */
+  /** The kind of SCAN cursor: short for RESP clients, long for REST clients (core/redis/scan-cursors). */
   readonly cursors: 'long' | 'short';
 
   /** The caller releases `memory` when it has sent the replies. */
@@ -77,12 +78,12 @@ export class RedisStore {
     return binaryOf(found.body);
   }
 
-  /** Null if a watched key has changed. */
+  /** Runs the requests as one transaction. Returns null if a watched key has changed. */
   runTogether(requests: readonly Request[], watched?: Watched): Promise<readonly Reply[] | null> {
     return this.#transact(requests, true, watched);
   }
 
-  /** Writes that need not read first, together and in their order. Null if they cannot go together. */
+  /** Sends writes that need no read first as one batch, in order. Returns null if they cannot be batched. */
   async runQuickWrites(requests: readonly Request[]): Promise<Reply[] | null> {
     const quick = requests.flatMap((request) => this.#quickWriteOf(request) ?? []);
     const keys = quick.map(({ key }) => key);
@@ -150,7 +151,7 @@ export class RedisStore {
       : new Error('An unconditional delete was declined');
   }
 
-  /** The value is no number, or no string at all. */
+  /** Reads the key to find the Redis error for a failed increment: wrong type, or not an integer. */
   #incrementError(key: string): Promise<Error> {
     return this.kv.open(key, false).then(
       (found) => (found.type === 'found' && kindOf(found.meta) !== 'string' ? wrongType() : notAnInteger()),
@@ -175,7 +176,8 @@ export class RedisStore {
 
   async #outcomeOf(job: QueuedJob): Promise<JobOutcome> {
     const { requests, keys, watched } = job;
-    // A watching transaction that loses will most likely abort, and should not wait for that.
+    // Reads and WATCH transactions first try without the queue. A WATCH transaction that conflicts will most likely
+    // abort, and should not wait for that.
     if (watched || keys.length === 0 || requests.every(([name = '']) => isRead(name))) {
       const end = await runJobs(this.database, { jobs: [job], watched, givesUp: (losses) => losses > 1 });
       if (end.type !== 'overtaken') return outcomesOf(end)[0] as JobOutcome;

@@ -1,4 +1,5 @@
-// Encodes replies chunk by chunk, as RESP or as the JSON of the REST protocol, so that a large one is never copied whole.
+// Encodes Redis replies chunk by chunk, as RESP or as the JSON of the REST protocol, so that a large one is never
+// copied in full.
 
 import { type PlainReply, plainReply, type Reply } from '../../../core/redis/commands/reply.ts';
 import { replyBytes } from '../../../core/redis/limits.ts';
@@ -9,7 +10,7 @@ import type { Pacer } from './pacer.ts';
 
 /** Short replies to commands that came together leave together, up to this size. */
 const CHUNK_BYTES = 64 * 1024;
-/** Of encoding a chunk of short elements. A large string takes a small part of that. */
+/** The cost of encoding a chunk of short elements. A chunk of a large string costs much less. */
 const CHUNK_STEPS = 4 * CHUNK_BYTES;
 const STRING_CHUNK_STEPS = CHUNK_BYTES / 4;
 
@@ -94,7 +95,7 @@ function jsonValue(reply: PlainReply | StreamedReply, encoding: Encoding): Itera
   if (typeof reply === 'string' || reply instanceof StreamedReply) {
     return ['"', (encoding === 'base64' ? inBase64 : escaped)(chunksOf(reply)), '"'];
   }
-  // Clients do not decode this one word.
+  // Upstash clients do not base64-decode the status "OK".
   if ('status' in reply) return jsonValue(reply.status, reply.status === 'OK' ? 'text' : encoding);
   return 'error' in reply
     ? jsonValue(reply.error, 'text')

@@ -1,4 +1,5 @@
-// The REST protocol of Upstash Redis, for its clients: https://upstash.com/docs/redis/features/restapi
+// Serves Redis commands over HTTP in the REST protocol of Upstash, so that its client libraries work:
+// https://upstash.com/docs/redis/features/restapi
 
 import { joined } from '../../../core/concat.ts';
 import { OK, RedisError } from '../../../core/redis/commands/reply.ts';
@@ -29,7 +30,7 @@ import {
   utf8Of,
 } from './reply-chunks.ts';
 
-/** What Upstash takes at most, too. */
+/** The same limit as Upstash's. */
 const BODY_BYTES_MAX = 10 * 1024 * 1024;
 const COMMANDS_MAX = 1_000;
 /** Larger replies are streamed. */
@@ -49,7 +50,8 @@ export async function serveRedisRest(
     return failure(error, edge);
   });
   response.headers.set('cache-control', 'no-store');
-  // Clients send the last one back to see their own writes. Reads here see all that were confirmed before them.
+  // Upstash clients send this token back to read their own writes. It needs no meaning here, because reads see every
+  // confirmed write.
   response.headers.set('upstash-sync-token', edge.newRequestId());
   return response;
 }

@@ -1,5 +1,6 @@
-// The optimistic concurrency loop that makes Redis commands atomic: read the keys, compute, and write on condition that
-// they are unchanged; otherwise begin again. Each try is one write with one request id, so a failover repeats nothing.
+// The optimistic concurrency loop that makes a batch of Redis jobs (commands or transactions) atomic: read the keys,
+// compute, and write on condition that they are unchanged; otherwise begin again. Each try is one write with one
+// request id, so a failover repeats nothing.
 import type { Need } from '../../../core/redis/commands/command.ts';
 import { isScript } from '../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded } from '../../../core/redis/commands/keyspace.ts';
@@ -30,7 +31,7 @@ export interface JobWithInputs extends RedisJob {
 export interface Batch {
   /** Grows by `admit`. */
   readonly jobs: readonly JobWithInputs[];
-  /** Of a transaction, which is alone in its batch. */
+  /** The watched keys of a transaction, which is then alone in its batch. */
   readonly watched?: Watched | undefined;
   /** Adds the jobs that have arrived meanwhile, as far as they fit. */
   admit?(fits: (job: RedisJob) => boolean): void;
@@ -39,12 +40,12 @@ export interface Batch {
 }
 
 export type BatchEnd =
-  /** Of the first jobs, at least of one. The others have not run. */
+  /** The results of the first jobs, at least one. The others have not run. */
   | { readonly type: 'done'; readonly results: readonly JobResult[] }
   /** The outcome of the first `count` jobs. */
   | { readonly type: 'failed'; readonly error: unknown; readonly count: number }
   | { readonly type: 'watched-key-changed' }
-  /** None has run. */
+  /** Another writer changed `key`, and the batch gave up. No job has taken effect. */
   | { readonly type: 'overtaken'; readonly key: string };
 
 const clocks = new WeakMap<Edge['identity'], RedisClock>();
@@ -136,12 +137,12 @@ async function runOnce(database: Database, loaded: Loaded, jobs: readonly JobWit
   }
 }
 
-/** For jobs that will run again after others, which may have seen later times. */
+/** Discards the recorded TIME results of jobs that will run again after others, which may have seen later times. */
 function clearRecordedTimes(jobs: readonly JobWithInputs[]): void {
   for (const { inputs } of jobs) inputs.timesUs.length = 0;
 }
 
-/** Null if all keys of `before` are unchanged. */
+/** Returns a key of `before` that has changed, or null if there is none. */
 function changedKey(before: Loaded, after: Loaded): string | null {
   const etagIn = ({ readings }: Loaded, key: string) => {
     const reading = readings.get(key);

@@ -1,5 +1,5 @@
-// The texts of one namespace's scripts, by SHA-1. The isolate remembers those that it has seen. Those of SCRIPT LOAD are
-// stored too, since the next call over REST may reach another isolate.
+// Finds the source of a namespace's Lua scripts by SHA-1, for Redis EVALSHA. The isolate caches the scripts that it has
+// seen. Those from SCRIPT LOAD are also stored in a shard, since the next REST request may reach another isolate.
 import { LruMap } from '../../../core/lru-map.ts';
 import { KvStore, type StoreCaller } from '../store/kv-store.ts';
 import { metaOf } from '../store/kv-value.ts';

@@ -1,5 +1,5 @@
-// EVAL, EVALSHA and SCRIPT at the edge: finds the text of a script, and lists keys for a script that calls KEYS or
-// SCAN.
+// The edge's part of Redis EVAL, EVALSHA and SCRIPT: it finds the text of a script and, if the script calls KEYS or
+// SCAN, lists the keys and runs it again. The interpreter is in core/redis/scripting.
 import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
@@ -15,7 +15,10 @@ const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.names
 
 export const isAboutScript = ([name = '']: Request): boolean => /^eval/i.test(name);
 
-/** Turns EVALSHA into EVAL. What is wrong with a request shows when it runs, as in a transaction of Redis. */
+/**
+ * Turns EVALSHA into EVAL, and caches the text of an EVAL. Errors in the request are left for when it runs, as in a
+ * Redis transaction.
+ */
 export async function withScriptText(store: RedisStore, request: Request): Promise<Request> {
   const [given = '', script = '', ...args] = request;
   const name = given.toUpperCase();

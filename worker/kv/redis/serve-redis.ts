@@ -1,6 +1,6 @@
-// The socket of a Redis client, on one machine: Cloudflare lets no TCP connections in. Commands run no faster than the
-// client reads their replies. Many clients write a whole pipeline before they read, so while a reply is blocked, further
-// commands are buffered.
+// Serves the TCP connection of a Redis client on a self-hosted edge; Cloudflare lets no TCP connections in. Commands
+// run no faster than the client reads their replies. Many clients write a whole pipeline before they read, so while a
+// reply is blocked, further commands are buffered.
 import { PIPELINE_BYTES_MAX } from '../../../core/redis/limits.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../core/redis/resp.ts';
 import { isDraining, onDrain } from '../../../runtime/drain.ts';
@@ -83,7 +83,7 @@ export async function serveRedis(socket: Socket, edge: Edge, context: ExecutionC
   // A drain waits for a request that has begun to arrive, and for an open transaction.
   const isIdle = () => parser.pendingBytes === 0 && !connection.isInTransaction;
   const unsubscribe = onDrain(() => backlog.wake());
-  // Not a timer for each reply, which would be a large part of a small command's cost.
+  // One timer is reused, because a timer for each reply would be a large part of a small command's cost.
   let onBlocked = () => {};
   const blockedWriteTimer = new TimeLimit(edge.now, () => onBlocked());
   let isReplying = false;

@@ -12,7 +12,10 @@ import type { Ttl, ValueMeta, Write } from '../store/kv-writes.ts';
 import { binaryOf, binaryOfText, bytesOf, NOT_ASCII, textOf } from './binary-text.ts';
 import { splitJsonArray } from './json-array.ts';
 
-/** Stands before members that are not UTF-8, which JSON cannot hold, and before those that begin with it. */
+/**
+ * The prefix of a base64-encoded member. Members are encoded if they are not UTF-8, which JSON cannot hold, or if they
+ * begin with this prefix.
+ */
 const BASE64 = '\0base64:';
 
 /** Null if it needs base64. */

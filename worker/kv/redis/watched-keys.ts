@@ -1,5 +1,5 @@
-// The keys that one connection watches. A shard can prove for a minute that a key stayed absent, so absent keys are read
-// again before that is over.
+// Redis WATCH for one connection: keeps a snapshot of each watched key, so that EXEC can abort if one has changed. A
+// shard can prove that a key stayed absent for only a minute, so absent keys are read again periodically.
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { WATCHED_KEYS_MAX } from '../../../core/redis/limits.ts';
 import { isUnchanged } from '../../../core/transactions/unchanged.ts';
@@ -17,7 +17,7 @@ export class WatchedKeys {
   }
 
   async add(database: Database, keys: readonly string[]): Promise<void> {
-    // What was watched before counts from then on.
+    // A key that is already watched keeps its first snapshot.
     const added = [...new Set(keys)].filter((key) => !this.#snapshots.has(key));
     if (this.#snapshots.size + added.length > WATCHED_KEYS_MAX) {
       throw new RedisError(`ERR too many watched keys: the limit is ${WATCHED_KEYS_MAX}`);
@@ -26,11 +26,11 @@ export class WatchedKeys {
     for (const [key, snapshot] of await database.readSnapshots(added).catch(rethrow)) {
       this.#snapshots.set(structuredClone(key), snapshot);
     }
-    // If it fails, EXEC may abort without need.
+    // If a refresh fails, EXEC may abort needlessly.
     this.#timer ??= setInterval(() => this.#refreshAbsentKeys(database).catch(() => {}), RENEW_MS);
   }
 
-  /** Ends the watch. Undefined if there was none. */
+  /** Ends the watch and returns its snapshots, or undefined if no key was watched. */
   take(): Watched | undefined {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;

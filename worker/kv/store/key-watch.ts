@@ -1,8 +1,8 @@
-// Streams key changes to one client as server-sent events. The watch connects to all replicas of the shards, since any
-// of them may be the one that is alive, and queries each again once the client has consumed its last reply. A broken
-// connection is reopened. When its groups have been replaced, the client gets one reset, and the watch continues with
-// the new ones. When the request has made as many calls as the platform allows, the watch ends, and the client
-// continues from its bookmark.
+// Streams key-value changes to one client as server-sent events. The watch opens a WebSocket to every replica of the
+// shards, since any of them may be the one that is alive, reopens broken ones, and queries each again once the client
+// has consumed its last reply. If its replica groups are replaced, as by resharding, the client gets one reset event
+// (read everything again), and the watch continues with the new groups. At the platform's limit of calls per request
+// the watch ends, and the client resumes from its bookmark, the log positions in the last event id.
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { withEpoch } from '../../../core/replication/client/bookmark-epoch.ts';
 import { WatchProgress } from '../../../core/replication/watches/watch-progress.ts';
@@ -32,7 +32,7 @@ export interface KeyWatchDeps {
   readonly scope: string;
   readonly prefix: string;
   readonly since: Bookmark;
-  /** `since` is the client's. */
+  /** True if `since` came from the client. */
   readonly isResumed?: boolean;
   /** Returns the latest log positions of the groups, which include every write that was confirmed before. */
   latestPositions(map: ShardMap, groups: readonly ShardGroup[]): Promise<Bookmark>;
@@ -162,7 +162,7 @@ export class KeyWatch {
     this.end();
   }
 
-  /** If so, a reset follows. */
+  /** Returns true, and schedules a reset, if a watched group is not in the newest shard map. */
   async #resetIfReplaced(): Promise<boolean> {
     if (!isReplacedIn(await this.#deps.map(), this.#map, this.#groups)) return false;
     this.#invalidProgress = this.#progress;
@@ -256,17 +256,20 @@ export class KeyWatch {
     try {
       socket.send(JSON.stringify(query));
     } catch {
-      // It is closing, which has an event of its own.
+      // The socket is closing, and its close event will reconnect.
     }
   }
 
-  /** Only the last event has an id, since the bookmark holds once all are known. */
+  /** Only the last event has an id, because the bookmark is valid only once the client has all of them. */
   #events(changes: WatchReply['pairs']): string {
     const events = changes.map(({ pair }) => event('etag' in pair ? 'put' : 'gone', pair));
     return `${events.join('\n')}${this.#idLine()}\n`;
   }
 
-  /** The client reads everything again, so all groups begin anew: one group's log is rarely cut alone. */
+  /**
+   * Restarts all groups from the ends of their logs and returns a reset event, on which the client reads everything
+   * again. One group's log is rarely truncated alone.
+   */
   async #reset(): Promise<string> {
     for (;;) {
       try {

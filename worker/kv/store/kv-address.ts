@@ -1,4 +1,5 @@
-// Checks the address, TTL and tags of a key-value entry.
+// Validates the namespace, key, TTL and tags of a key-value entry, for the HTTP API and the library, and defines their
+// limits.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { keyProblem, TTL_MAX_SECONDS } from '../../../core/entry-rules.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../../core/sharding/entry-key.ts';

@@ -1,5 +1,5 @@
-// For read-modify-write clients that contend for a key: locates its shard, and reserves the key against unconditional
-// writes.
+// Helpers for Redis read-modify-write commands that keep conflicting on a key: one locates the key's shard, and one
+// reserves the key, so that unconditional writes cannot starve them.
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardMapOf } from '../../api/call-object.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';

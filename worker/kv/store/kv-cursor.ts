@@ -1,4 +1,5 @@
-// Cursors of listings. A cursor is opaque to clients, and valid only for the listing that it came from.
+// Encodes and validates the pagination cursors of key-value listings and aggregates. A cursor is opaque to clients, and
+// valid only for the listing that it came from.
 import { base64UrlOf, bytesOfBase64Url } from '../../../core/value-text.ts';
 import { invalid } from '../../api/problem.ts';
 

@@ -1,6 +1,6 @@
-// One namespace of the key-value store, or one group in it: the only way from HTTP, Redis, Workers KV and the library to
-// the shards. Adapters check keys and sizes by their own limits. Failures are thrown as problems. It does without zod, so
-// that Workers that use the library do not load it.
+// The key-value store's client for one namespace, or one key group in it. HTTP, Redis, the Workers KV binding and the
+// library all reach the shards through it, after checking keys and sizes by their own limits. Failures are thrown as
+// `Problem` errors. It avoids zod, so that Workers that use the library do not load it.
 
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
@@ -58,7 +58,7 @@ export interface StoreOptions {
   readonly own?: 'scripts';
   /** Default: linearizable. */
   readonly consistency?: Consistency | undefined;
-  /** Learns how far each call has seen the shards. */
+  /** Supplies the client's bookmark, and records the log positions that each call has seen. */
   readonly session?: Session;
 }
 

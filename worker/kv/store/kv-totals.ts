@@ -1,4 +1,5 @@
-// Aggregates key-value entries: validates the query, and formats the totals that the shards return.
+// Runs an aggregate query (count, sum and others) over key-value entries for `KvStore`: validates it, sends it to the
+// shards, and formats the totals that they return.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import type { ReadOptions } from '../../../core/replication/client/read-level.ts';

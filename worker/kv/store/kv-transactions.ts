@@ -1,5 +1,5 @@
-// Atomic writes and reads of one moment, for keys in any shards. Writes that fit one command of one shard are sent as that;
-// all others take two-phase commit, with the same request id and the same result.
+// Atomic writes and snapshot reads of several keys in any shards, for `KvStore`. Writes that fit into one log command
+// of one shard are sent as that; all others use two-phase commit, with the same request id and the same result.
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CommandResult, EntryWrite } from '../../../core/replication/state/commands.ts';
@@ -20,7 +20,7 @@ export type KeySnapshot = KvEntry | Absence;
 
 export interface Written {
   readonly result: CommandResult;
-  /** Of the group that gave the result. */
+  /** The replica group that gave the result. */
   readonly groupId: string;
   readonly isRepeat: boolean;
   readonly bookmarks: Bookmark;
@@ -57,7 +57,7 @@ export async function stagedWritesOf(scope: string, ops: readonly Operation[]): 
   );
 }
 
-/** `staged`: at least one. */
+/** Commits the writes atomically. `staged` must not be empty. */
 export async function writeTogether(
   shards: ShardClients,
   map: ShardMap,
@@ -87,7 +87,10 @@ export async function writeTogether(
   throw failureProblem({ type, detail: outcome.detail });
 }
 
-/** `keys`: of entries. The snapshots are in their order. */
+/**
+ * Reads the keys as they were at one moment, and returns them in the same order. `keys` are full entry keys, as
+ * `kvEntryKey` makes them.
+ */
 export async function snapshotsOf(
   shards: ShardClients,
   map: ShardMap,

@@ -1,4 +1,5 @@
-// A key-value entry as it was read from a shard. Large values arrive as streams.
+// The type of a key-value entry as it is read from a shard, and conversions of its value for the APIs. Large values
+// arrive as streams.
 import type { KvFound } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { ValueType } from '../../types/kv-namespace-options.ts';
 import type { ValueMeta } from './kv-writes.ts';
@@ -19,7 +20,8 @@ export const metaOf = ({ meta }: { readonly meta: string }): ValueMeta => JSON.p
 
 export function readingOf<Body>(found: KvFound<Body>): Reading<Body | Uint8Array> {
   if (found.type === 'absent') return found;
-  // While a deployment rolls out, an older replica omits `isHeld`. Holding too much loses no lock.
+  // While a deployment rolls out, an older replica omits `isHeld` (not evictable). Assuming true is safe, because it
+  // never loses a lock.
   const { isHeld = true } = found;
   return { ...found, meta: metaOf(found), body: found.body ?? new Uint8Array(), isHeld };
 }

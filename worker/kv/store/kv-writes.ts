@@ -1,4 +1,5 @@
-// Key-value writes as the adapters state them, the commands of the log that they become, and what their results mean.
+// The key-value writes that HTTP, Redis and the bindings pass to `KvStore`. Converts them to commands of a shard's
+// replicated log, and the commands' results to outcomes or errors.
 import { BYTES, TEXT } from '../../../core/entry-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
 import type { CommandResult, Condition, EntryWrite } from '../../../core/replication/state/commands.ts';
@@ -12,11 +13,11 @@ import type { UnstagedCommand } from '../../shards/staging.ts';
 /** Stored as JSON beside a value's bytes. */
 export interface ValueMeta {
   readonly contentType: string;
-  /** Of a Workers KV client. */
+  /** The metadata that a Workers KV client has set. */
   readonly metadata?: unknown;
-  /** Of a Redis collection. */
+  /** The type of a Redis collection; absent for strings. */
   readonly redis?: Kind;
-  /** The instant that a Redis client set as the end of the TTL, which itself counts from the commit. */
+  /** The absolute expiry time that a Redis client has set. The TTL itself counts from the commit. */
   readonly endsAt?: number | undefined;
   /** The latest TIME that a Redis script saw before this write, in epoch microseconds. Later scripts see a later one. */
   readonly timeUs?: number;
@@ -66,7 +67,7 @@ export interface Done {
   readonly etag: string | null;
   readonly fence: number | null;
   readonly created: boolean;
-  /** Of an increment. */
+  /** The new value after an increment; otherwise null. */
   readonly sum: number | null;
 }
 
@@ -75,7 +76,7 @@ export type Declined =
   | { readonly type: 'absent' }
   | { readonly type: 'condition-failed'; readonly etag: string | null };
 
-/** Of one write among several. A single one throws the problem. */
+/** The outcome of one write in a batch. A single write throws the problem instead of returning `failed`. */
 export type KeyOutcome = Done | Declined | { readonly type: 'failed'; readonly problem: Problem };
 
 type EntryCommand = Extract<UnstagedCommand, { type: EntryWrite['type'] }>;
@@ -104,7 +105,7 @@ export function commandOf(keyScope: string, write: Write): EntryCommand {
     case 'increment': {
       const { by, ttlMs = null, tags = [] } = write;
       const meta = JSON.stringify({ contentType: TEXT });
-      // -0 would be another command to the log than 0.
+      // The log would treat -0 and 0 as different commands.
       return { type: 'increment', key, condition, by: by || 0, meta, ttlMs, tags };
     }
   }

@@ -1,5 +1,5 @@
-// Writes a request's batch of entries (core/backup/write-batch) to their shards, whatever their namespaces. It is not
-// atomic, and a repeat gives the same result.
+// Writes the batch of entries in the body of a restore or import request (core/backup/write-batch) to their shards,
+// whatever their namespaces. It is not atomic, and a repeat gives the same result.
 
 import type { ExportedWrite } from '../../../core/backup/export-lines.ts';
 import { importProblem } from '../../../core/backup/import-rules.ts';
@@ -47,7 +47,9 @@ export function loadEntries(
   });
 }
 
-/** The same into the groups of `map`, which have not opened yet and are in no edge's map. */
+/**
+ * Writes the batch into the new replica groups of a replacing restore, which do not serve yet and are in no edge's map.
+ */
 export function loadClosedGroups(upload: Upload, map: ShardMap): Promise<number> {
   const { edge } = upload;
   const write = (command: Loaded) => {
@@ -96,7 +98,7 @@ function load(
   });
 }
 
-/** Only what Workers KV would take, into one namespace. */
+/** Imports the batch into one namespace, and accepts only entries that Workers KV would. */
 export async function importEntries(call: Call<unknown, unknown>, namespace: string): Promise<void> {
   await loadEntries(call, await shardMapOf(call), (write) =>
     importProblem(write, namespace, call.edge.now()),

@@ -1,9 +1,9 @@
-// What one request or connection holds of the memory budget for large key-value data. Unlike a cache fill, it cannot do
-// without its buffers, so it waits for memory, in order of arrival.
+// Reserves memory for the large key-value buffers of one request or connection, from the isolate's memory budget.
+// Unlike a cache fill, it cannot do without its buffers, so it waits for memory, in order of arrival.
 //
-// A holder may need more later: a command that brought a large value reads another, a transaction grows. As in the
-// banker's algorithm, memory is granted only if the largest holder could still grow to the maximum. So that one never
-// waits for another holder, and there is no deadlock.
+// A holder may need more later: a command that brought a large value reads another, or a transaction grows. As in the
+// banker's algorithm, memory is granted only if the largest holder could still grow to the maximum. That holder
+// therefore never waits for another, and there is no deadlock.
 import {
   BUFFER_BYTES_MAX,
   type MemoryBudget,
@@ -17,7 +17,7 @@ import { Problem } from '../../api/problem.ts';
 const MIB = 1_048_576;
 /** Ordinary values never wait. */
 const UNCOUNTED_BYTES_MAX = MIB;
-/** Always fits into an empty budget. */
+/** The most that one holder reserves. It always fits into an empty budget. */
 const COUNTED_BYTES_MAX = 33 * MIB;
 /** Outlasts a holder whose client has stalled. */
 const WAIT_MS = 1.5 * API_IDLE_MS;
@@ -87,7 +87,7 @@ export class ValueMemory {
     });
   }
 
-  /** Of one part, or of all. */
+  /** Releases one part, or all of them. */
   release(part?: BufferKind): void {
     if (part === undefined) this.#parts.clear();
     else this.#parts.delete(part);
