@@ -125,7 +125,7 @@ export class ShardReplica
 
   async forget({ name }: ReplicaAddress): Promise<void> {
     if (!this.#isNamed(name)) {
-      throw new Error(`Cannot forget as "${name}": that is another object's name`);
+      throw new Error(`Cannot wipe the storage of "${name}": that is another object's name`);
     }
     this.#isWiped = true;
     await this.ctx.storage.deleteAll();

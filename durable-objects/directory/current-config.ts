@@ -105,12 +105,12 @@ type PartRow = { part: number; parts: number; text: ArrayBuffer };
  */
 class ParsedConfigStore {
   readonly #sql: SqlStorage;
-  readonly #parserMark: () => string;
+  readonly #parserFingerprint: () => string;
 
-  /** `parserMark`: from core/config/validate/parser-fingerprint.ts. */
-  constructor(sql: SqlStorage, parserMark: () => string) {
+  /** `parserFingerprint`: from core/config/validate/parser-fingerprint.ts. */
+  constructor(sql: SqlStorage, parserFingerprint: () => string) {
     this.#sql = sql;
-    this.#parserMark = parserMark;
+    this.#parserFingerprint = parserFingerprint;
     sql.exec(`CREATE TABLE IF NOT EXISTS parsed_config (
       part INTEGER PRIMARY KEY, parts INTEGER NOT NULL, version INTEGER NOT NULL, parser TEXT NOT NULL, text BLOB NOT NULL
     )`);
@@ -119,12 +119,12 @@ class ParsedConfigStore {
   /** Null if there is none for that version, or other code created it. */
   read(version: number): PackedConfig | null {
     const newest = this.#sql.exec('SELECT 1 FROM parsed_config WHERE version = ? LIMIT 1', version).toArray();
-    // The first call of `parserMark` is expensive, so check first whether there is a row at all.
+    // The first call of `parserFingerprint` is expensive, so check first whether there is a row at all.
     if (newest.length === 0) return null;
     const rows = this.#sql
       .exec<PartRow>(
         'SELECT part, parts, text FROM parsed_config WHERE version = ? AND parser = ? ORDER BY part',
-        ...[version, this.#parserMark()],
+        ...[version, this.#parserFingerprint()],
       )
       .toArray();
     if (rows.length === 0 || rows.length !== rows[0]?.parts) return null;
@@ -152,7 +152,7 @@ class ParsedConfigStore {
       const text = bytes.slice(part * PART_BYTES, (part + 1) * PART_BYTES);
       this.#sql.exec(
         'INSERT INTO parsed_config VALUES (?, ?, ?, ?, ?)',
-        ...[part, parts, version, this.#parserMark(), text.buffer],
+        ...[part, parts, version, this.#parserFingerprint(), text.buffer],
       );
     }
   }

@@ -213,7 +213,7 @@ export class Purges {
     const newest = [...singleReplicaCommits].map(([{ groupId }, { purge }]) => [groupId, purge] as const);
     const keeping = directoryOf(this.#env).keepPurges(Object.fromEntries(newest));
     const kept = await within(keeping, DIRECTORY_TIMEOUT_MS).catch((error: unknown) => {
-      console.warn(`Cannot keep the newest purges: ${String(error)}`);
+      console.warn(`Cannot store the newest purges: ${String(error)}`);
       return null;
     });
     return [...singleReplicaCommits].filter(([{ groupId }]) => kept?.includes(groupId));

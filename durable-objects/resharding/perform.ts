@@ -96,7 +96,7 @@ export class Performer {
       const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));
       return await within(call(purges), PURGES_TIMEOUT_MS);
     } catch (error) {
-      console.warn(`Cannot list the pending purges: ${String(error)}`);
+      console.warn(`Cannot hold or release purges: ${String(error)}`);
       return null;
     }
   }

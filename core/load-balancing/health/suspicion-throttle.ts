@@ -64,7 +64,7 @@ export class SuspicionThrottle {
         return;
       default:
         reply satisfies never;
-        throw new Error(`Cannot pace suspicions: unknown reply ${String(reply)}`);
+        throw new Error(`Cannot throttle suspicions: unknown reply ${String(reply)}`);
     }
   }
 

@@ -3,7 +3,7 @@
 
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
-import { finish, type Sliced } from './work.ts';
+import { runToCompletion, type Sliced } from './work.ts';
 
 /**
  * What must be loaded of a command's keys before it runs: 'nothing' if it overwrites them, 'head' for their type and
@@ -46,7 +46,7 @@ export function runCommandAtOnce(command: Command, space: Keyspace, args: readon
   const result = command.run(space, args);
   if (!isSliced(result)) return result;
   space.work.spend(GENERATOR_STEPS);
-  return finish(result);
+  return runToCompletion(result);
 }
 
 const isSliced = (result: Reply | Sliced<Reply>): result is Sliced<Reply> =>

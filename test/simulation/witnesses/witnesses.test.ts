@@ -28,7 +28,12 @@ it('keeps every confirmed change, repairs every copy and then goes idle', async 
 it.each([
   ['recovery from one witness', RULES, 'replies.includes(null)', 'replies.every((one) => one === null)'],
   ['the first copy wins', RULES, 'best === null || isNewer(position, best.position)', 'best === null'],
-  ['a witness accepts anything', RULES, 'held.id !== offered.id && continues(offered, held)', 'true'],
+  [
+    'a witness accepts anything',
+    RULES,
+    'held.id !== offered.id && isSameOrDescendant(offered, held)',
+    'true',
+  ],
   [
     'unconfirmed changes win a fork',
     RULES,
@@ -40,7 +45,7 @@ it.each([
   [
     'a change is confirmed without a witness',
     LINK,
-    'offered !== null && continues(confirmed, offered)',
+    'offered !== null && isSameOrDescendant(confirmed, offered)',
     'true',
   ],
   [

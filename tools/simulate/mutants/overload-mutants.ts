@@ -17,6 +17,6 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
   inGate('the queue of lookups has no bound', 'this.#queue.size < this.#limits.queueMax', 'true'),
   inGate('the breaker never opens', 'hasFailed && isSilent', 'false'),
   inGate('a silent shard sheds', "this.#isSilent(nowMs) ? 'unavailable' : 'shed'", "'shed'"),
-  inGate('an overloaded shard is called at once', 'this.#overload.failed(nowMs, BACKOFF);', ''),
+  inGate('an overloaded shard is called at once', 'this.#overload.recordFailure(nowMs, BACKOFF);', ''),
   inGate('cancelled lookups stay in flight', 'nowMs - ticket.tickedAt < ABANDONED_MS', 'true'),
 ];

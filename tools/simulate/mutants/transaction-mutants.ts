@@ -91,9 +91,9 @@ const BUGS: readonly Mutant[] = [
     edits: [
       {
         file: EDGE,
-        find: '      // A refusal goes to the home too',
+        find: '      // A no vote is sent to the home too',
         replace:
-          "      if (combineVotes(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: combineVotes(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A refusal goes to the home too",
+          "      if (combineVotes(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: combineVotes(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A no vote is sent to the home too",
       },
     ],
   },

@@ -114,13 +114,13 @@ async function lastOfLargeSentAfter(read: (body: ReadableStream) => void, lateMs
 }
 
 it('streams 32 large bodies at a time, and lets the next wait only for the shard', async () => {
-  const reading = (ms: number, then: 'end' | 'readEnds') => (body: ReadableStream) => {
+  const reading = (ms: number, then: 'end' | 'recordReadEnd') => (body: ReadableStream) => {
     holdOf(body)?.recordReadStart();
     setTimeout(() => holdOf(body)?.[then](), ms);
   };
   expect(await lastOfLargeSentAfter(reading(305, 'end'))).toBeCloseTo(305, -1);
   // A slow client, a body that nobody reads, and a long download.
-  expect(await lastOfLargeSentAfter(reading(305, 'readEnds'))).toBeCloseTo(340, -1);
+  expect(await lastOfLargeSentAfter(reading(305, 'recordReadEnd'))).toBeCloseTo(340, -1);
   expect(await lastOfLargeSentAfter(() => {})).toBeCloseTo(40, -1);
   expect(await lastOfLargeSentAfter(reading(60_000, 'end'))).toBeCloseTo(1_000, -1);
 });
