@@ -10,7 +10,7 @@ import { rangeOf } from './strings.ts';
 import { lookupSteps, moveSteps, type Sliced } from './work.ts';
 
 /** The cost of parsing a range and finding its members, however few they are. */
-const RANGE_STEPS = 90;
+const RANGE_STEPS = 180;
 
 type By = 'rank' | 'score' | 'bytes';
 
