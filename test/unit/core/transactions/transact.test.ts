@@ -58,7 +58,7 @@ describe('a transaction across groups', () => {
   );
 
   function abandonedInFiveParts() {
-    const shards = new SoloShards();
+    const shards = new SoloShards({ overlayOpsMax: 128 });
     const names = Array.from({ length: 1_000 }, (_, i) => `a${i}`);
     const writes = names.map((name) => set(name, name));
     shards.start(transact({ reqId: 'large', writes }, { ...shards.deps, waveKeysMax: 200 }));
