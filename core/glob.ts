@@ -1,4 +1,4 @@
-// Patterns with "*" for any characters, used for hosts, paths and methods and in all lists of names.
+// Patterns with "*" for any characters, used for hosts, paths and methods and in lists of names.
 
 export type Glob = (text: string) => boolean;
 

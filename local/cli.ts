@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// `roundel`, the command of an installed package. Each of its commands is a program of its own, loaded when it is called, so
-// that none waits for the others.
+// `roundel`, the command of an installed package. It loads only the program that the given command needs, so that it
+// starts quickly. All admin commands share one (admin.ts).
 import { pathToFileURL } from 'node:url';
 import { programFile } from './support/repository.ts';
 

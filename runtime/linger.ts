@@ -1,7 +1,7 @@
 // Responds to a request whose body is still arriving, as nginx's `lingering_close` does. When a response ends, the
 // runtime closes a connection with much unread data, and a client that is still writing gets a reset instead of the
 // response. So the response is sent in full, but its stream ends only after the rest of the body has been read and
-// discarded.
+// discarded, up to limits on time and size.
 import { streamChunks } from './read-stream.ts';
 import { within } from './waiting.ts';
 

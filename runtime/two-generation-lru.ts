@@ -1,5 +1,5 @@
 // An approximate LRU cache with string keys. It has two generations: when the young one is full, the old one is dropped
-// entirely. No recency order has to be maintained, and a hit costs one map lookup.
+// entirely. No recency order has to be maintained, and a hit in the young generation costs one map lookup.
 
 export class TwoGenerationLru<V> {
   readonly #max: number;

@@ -133,7 +133,9 @@ export class AlertTracker {
     this.state = state;
   }
 
-  /** Opens, extends or starts to resolve an incident. Returns true if the state changed. O(open incidents). */
+  /**
+   * Opens, extends or starts to resolve an incident. Returns true if the state should be persisted. O(open incidents).
+   */
   record(event: StoredEvent): boolean {
     const { state } = this;
     if (event.type === 'config-changed') {
@@ -283,7 +285,10 @@ export class AlertTracker {
     return queue.tries === 1 ? 'first' : 'again';
   }
 
-  /** When work is next due, in epoch ms; null if nothing is open. */
+  /**
+   * When work is next due, in epoch ms; null if nothing is scheduled. Incidents that wait for a recovery event may
+   * still be open.
+   */
   wakeAt(nowMs: number): number | null {
     if (this.state.isOutdated) return nowMs;
     const times = this.state.open.flatMap(({ overAt }) => overAt ?? []);
@@ -314,7 +319,8 @@ export class AlertTracker {
       endedAt,
       times,
     };
-    // A newer alert replaces an unsent one about the same incident.
+    // A newer alert replaces an unsent one about the same incident, except the first in the queue, which may be in
+    // flight.
     const waiting = queue.alerts.findIndex((one, i) => i > 0 && one.type === type && one.subject === subject);
     if (waiting !== -1) queue.alerts.splice(waiting, 1);
     if (queue.alerts.length < QUEUED_MAX / this.state.receivers.length) queue.alerts.push(alert);

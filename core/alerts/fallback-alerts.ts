@@ -1,5 +1,6 @@
 // Decides which alerts an edge sends to webhooks itself while the Telemetry object, which normally sends them, cannot.
-// It announces only the beginning of an incident: by its end, Telemetry works again.
+// It covers only events of the self-hosted supervisor, such as a full disk, and announces only the beginning of an
+// incident.
 
 import type { HostEvent } from '../events/event.ts';
 import {

@@ -155,7 +155,10 @@ function* approachInstant<Group extends ExportedGroup>(
   return null;
 }
 
-/** Returns null if no instant was found in time. Every feed must be complete at the start. */
+/**
+ * Returns null if time ran out, the part is full or a shard is unavailable; the caller counts that as a failed attempt.
+ * Every feed must be complete at the start.
+ */
 function* findInstant<Group extends ExportedGroup>(
   part: PartBuilder<Group>,
 ): ExportSteps<Group, Instant | null> {

@@ -32,7 +32,10 @@ export function holdRows(step: Step, cursor: FeedCursor): void {
   retain(step, idOf(cursor), rows);
 }
 
-/** The next items of the deferred values. Null if this replica does not hold all of them as of the cursor's op. */
+/**
+ * The next items of the deferred values. Null if none are left, or this replica does not hold all of them as of the
+ * cursor's op; the caller then reads the change feed.
+ */
 export function heldPage(step: Step, from: FeedCursor, budget: FeedBudget): FeedPage | null {
   const { state, store } = step;
   const rows = state.heldRows.get(idOf(from));

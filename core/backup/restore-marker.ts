@@ -21,7 +21,10 @@ export function inExportOrder<Group extends { readonly shard: number }>(
   return map.groups.toSorted((a, b) => Number(b.shard === first) - Number(a.shard === first));
 }
 
-/** The id of the restore that this replica knows to be unfinished. Reads one row at most, and never throws. */
+/**
+ * The id of the restore that this replica knows to be unfinished; undefined also if the marker cannot be read. Reads
+ * one row at most, and never throws.
+ */
 export function unfinishedRestore(state: ReplicaState, store: ReplicaStore): string | undefined {
   try {
     const body = readRows(state.overlay, store, MARKER)[0]?.value.body;

@@ -10,7 +10,7 @@ export interface Retention {
   readonly revision: number;
   /** The newest complete backup, with the revision at which it began. */
   readonly last: { readonly file: string; readonly revision: number } | null;
-  /** One for each reset, oldest first. */
+  /** One for each reset whose hold has not ended, oldest first. */
   readonly holds: readonly Hold[];
 }
 

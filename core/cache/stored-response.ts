@@ -42,7 +42,8 @@ export interface StoredResponse {
   /** A hash of that request's credentials, to distinguish a revoked key from a wrong one. */
   readonly credentialsHash?: number;
   /**
-   * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` without a time for stale use.
+   * RFC 9111 §5.2.2.2, .8, .10: `must-revalidate`, `proxy-revalidate`, or `s-maxage` unless the response or route gives
+   * a time for stale use.
    */
   readonly neverStale: boolean;
   /**

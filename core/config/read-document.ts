@@ -6,7 +6,7 @@ import { decodeText } from '../decode-text.ts';
 import { type FieldError, formatPath } from './schema/field-error.ts';
 import { isJsonObject, type JsonObject } from './schema/json.ts';
 
-/** The deepest valid document has 6 levels. Documents with thousands would overflow the stack of recursive code. */
+/** Far deeper than any valid document. Thousands of levels would overflow the stack of recursive code. */
 const DEPTH_MAX = 64;
 const ERRORS_MAX = 100;
 

@@ -77,9 +77,12 @@ export interface EventDefinition<Type extends string = string> {
   readonly isSymptom?: true;
   /** Recorded again and again while the cause lasts; the terminal shows the first of each subject, or of the type. */
   readonly repeats?: 'by-subject' | 'by-type';
-  /** Only the process supervisor can observe it, and reports it with `POST events`. */
+  /**
+   * The self-hosted supervisor process reports it with `POST events`. The Directory also records failed reloads of a
+   * shipped configuration.
+   */
   readonly isFromHost?: true;
-  /** Set for a fault of Roundel itself, as opposed to a backend's. The status reports these as incidents. */
+  /** Set for those faults of Roundel itself that the status reports from their events, as incidents. */
   readonly incident?: IncidentDefinition;
 }
 

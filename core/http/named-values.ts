@@ -4,8 +4,8 @@ import type { Glob } from '../glob.ts';
 import { type Fields, fieldLines } from './fields.ts';
 
 /**
- * Value of the first parameter with that name that is not empty; '' if there is none. Decoded like form data ("+" is
- * a space; escapes that are not UTF-8 stay). `query` starts with "?" or is empty. O(length).
+ * Value of the first parameter with that name that is not empty; '' if there is none. Decoded like form data ("+" is a
+ * space; a value with an invalid escape stays unchanged). `query` starts with "?" or is empty. O(length).
  */
 export function queryValue(query: string, name: string): string {
   for (const piece of query.slice(1).split('&')) {
@@ -113,7 +113,7 @@ export function withoutCookies(fields: Fields, names: ReadonlySet<string>): Fiel
   });
 }
 
-/** Decodes like form data: "+" is a space, and escapes that are not UTF-8 stay. */
+/** Decodes like form data: "+" is a space, but a text with an invalid escape is returned unchanged. */
 export function decodedOnce(text: string): string {
   if (!/[%+]/.test(text)) return text;
   try {

@@ -1,6 +1,6 @@
 // Passive health of backends, aggregated from the requests of all isolates, for metrics, alerts and the health API; not
-// for routing. Ejections are local to an isolate, and the last backend of a pool is never ejected, so the isolate that
-// serves a scrape cannot know by itself which backends are down.
+// for routing. Ejections are local to an isolate, and the last backend of a pool without a fallback pool is never
+// ejected, so the isolate that serves a scrape cannot know by itself which backends are down.
 import { detailOf, type EventRecord } from '../events/event.ts';
 import { OTHER } from './configured-names.ts';
 

@@ -37,8 +37,8 @@ export interface Diagnosis {
 }
 
 /**
- * Runs a connect probe. If the error came from a socket, which gives no cause, it also sends a request by fetch and
- * uses that error. Never rejects.
+ * Runs a connect probe. If the probe finds the connection closed and the error came from a socket, which gives no
+ * cause, it also sends a request by fetch and uses that error. Never rejects.
  */
 export function findCause(
   deps: ConnectProbeDependencies,

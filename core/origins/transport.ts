@@ -1,7 +1,7 @@
 // Chooses the transport for a request to a backend: the runtime's `fetch` if that can send it unchanged, otherwise a
-// socket. On Cloudflare both have limits: `fetch` accepts no IP addresses (workers/platform/known-issues), and sockets
-// cannot connect to Cloudflare's own addresses (workers/runtime-apis/tcp-sockets), where most sites are. User requests
-// and health checks follow the same rule.
+// socket, or `fetch` again if sockets are refused. On Cloudflare both have limits: `fetch` accepts no IP addresses
+// (workers/platform/known-issues), and sockets cannot connect to Cloudflare's own addresses
+// (workers/runtime-apis/tcp-sockets), where most sites are. User requests and health checks follow the same rule.
 import { parseIp } from '../http/ip.ts';
 
 /**

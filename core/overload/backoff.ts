@@ -1,4 +1,4 @@
-// Exponential backoff with jitter, for all calls to Durable Objects.
+// Exponential backoff with jitter, for calls to Durable Objects.
 import type { Random } from '../random.ts';
 
 export interface BackoffRange {

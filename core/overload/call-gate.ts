@@ -1,6 +1,6 @@
 // Admission control (a concurrency limit with a queue) and timeouts for one kind of call to one shard. It distinguishes
 // three cases: a slow shard is waited for, an overloaded one sheds calls, and an unresponsive one opens a circuit
-// breaker.
+// breaker if `hasFallback`.
 //
 // Timeouts count the caller's timer ticks, not the clock. A late tick counts no more than a punctual one, so time in
 // which the caller's own event loop was too busy to read replies is not held against the shard.
@@ -10,7 +10,7 @@ import { Backoff, type BackoffRange } from './backoff.ts';
 export interface GateLimits {
   readonly inFlightMax: number;
   readonly queueMax: number;
-  /** The origin is a fallback for the shard, so there is a circuit breaker. */
+  /** True if the gate has a circuit breaker, whose refused calls fall back to the origin. */
   readonly hasFallback: boolean;
   /** Overrides `WAIT_MAX_MS`. */
   readonly waitMaxMs?: number;

@@ -58,7 +58,7 @@ function mayMatchUnder(pattern: string, prefix: string): boolean {
   return head.startsWith(prefix) || (head !== pattern && prefix.startsWith(head));
 }
 
-/** `shareOf`: how many of the selected paths a route matches. */
+/** `shareOf`: whether a route matches all, some or none of the selected paths. */
 function routesOf(
   config: Config,
   site: PurgedSite,

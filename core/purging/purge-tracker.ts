@@ -204,7 +204,7 @@ export class PurgeTracker {
     return oldestAt === null ? null : oldestAt + REMEMBERED_MS;
   }
 
-  /** Deletes expired purges. Returns those that were never completed. */
+  /** Deletes a batch of expired purges. Returns those that were never completed. */
   deleteExpired(nowMs: number): Intent[] {
     const before = nowMs - REMEMBERED_MS;
     for (const [purgeId, knownAt] of this.#knownDoneAt) {

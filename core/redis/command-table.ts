@@ -33,7 +33,10 @@ const READS = new Set(
   ZINTER ZDIFF`.split(/\s+/),
 );
 
-/** Whether the command changes nothing. */
+/**
+ * True for the commands that only read keys, except those with a random result. Commands without keys, such as PING,
+ * are not included.
+ */
 export const isRead = (name: string): boolean => READS.has(name.toUpperCase());
 
 export const hasCommand = (name: string): boolean => Object.hasOwn(COMMANDS, name.toUpperCase());

@@ -1,5 +1,6 @@
 // The time and the random numbers that a Redis job (one command or transaction) sees. Every job in a batch gets its
-// own. A job that is rerun after missing keys were loaded gets the same ones again, so that it requests the same keys.
+// own. A job that is rerun after missing keys were loaded gets the same seed, and the same times as long as TIME still
+// increases, so that it requests the same keys.
 import { type Random, seededRandom } from '../random.ts';
 import type { Keyspace } from './commands/keyspace.ts';
 
@@ -15,7 +16,7 @@ export class RedisClock {
     this.#now = now;
   }
 
-  /** Epoch microseconds, later than `afterUs` and than every earlier result. */
+  /** Epoch microseconds, later than `afterUs` and than the previous result, unless those are too far ahead. */
   next(afterUs: number): number {
     this.#lastUs = Math.max(Math.floor(this.#now() * 1_000), this.latestOf([this.#lastUs, afterUs]) + 1);
     return this.#lastUs;

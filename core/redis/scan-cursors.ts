@@ -33,7 +33,7 @@ export class ShortCursors {
     return cursor;
   }
 
-  /** Null if the cursor is unknown. */
+  /** Returns null if the cursor is unknown. SCAN then reads it as a long cursor, or else starts over. */
   nameIn(namespace: string, cursor: string): string | null {
     const id = `${namespace} ${cursor}`;
     const name = this.#open.get(id);

@@ -97,8 +97,8 @@ function refusalFor(step: Step, message: Message): Refusal | null {
 }
 
 /**
- * This replica awaits readmission: it copies the state and has no vote. It refuses everything that needs its vote or
- * its log.
+ * This replica awaits readmission: it copies the state and has no vote. It refuses or ignores everything that needs its
+ * vote or its log.
  */
 function handleAsUnadmitted(step: Step, { from, incarnation, body }: Message): void {
   switch (body.type) {

@@ -33,8 +33,8 @@ export interface GroupCall {
   /** The replica to call now: the primary as far as known, or another replica that may know better. */
   readonly target: number;
   /**
-   * The view whose primary did not reply. The next replica called is notified, so that it probes the primary itself.
-   * Null if the primary was only overloaded.
+   * The view whose primary did not reply to the last attempt; otherwise null. The next replica called is notified, so
+   * that it probes the primary itself.
    */
   readonly suspects: number | null;
   /** The primary does not reply to this caller, so another replica must relay the request to it. */
@@ -144,7 +144,7 @@ export function afterFailure(
     : giveUp;
 }
 
-/** The failure of an attempt that timed out. */
+/** The failure of an attempt that timed out. It counts as an overload if the call has been shed meanwhile. */
 export function timeoutFailure({ state }: Ticket): FailedTry {
   return state === 'shed' ? { type: 'overloaded', isPartlyDone: true } : { type: 'timed-out' };
 }

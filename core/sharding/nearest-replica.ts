@@ -2,7 +2,7 @@
 // faster. Latencies begin as estimates from the distances, if those are known, and follow this isolate's own calls. Now
 // and then another replica is tried, to measure its latency.
 
-/** One read in this many goes to another replica. */
+/** One read in this many goes to the next replica in turn, whatever its latency. */
 const TRY_ANOTHER_EVERY = 64;
 /** Another replica must be faster by both: this ratio, and more than clocks and chance explain. */
 const FASTER_RATIO = 0.7;

@@ -1,7 +1,7 @@
 // Throttles password guessing on password-protected routes, within one isolate. Hashing a password blocks all routes
 // for some 20 ms, or 150 ms on a CPU without SHA instructions, so hashes have a budget per client and per isolate. Past
-// it, passwords that the isolate remembers as right still pass. That would let a client test guesses against them for
-// free, so these lookups are throttled too.
+// it, passwords that the isolate remembers as right may still pass. That would let a client test guesses against them
+// for free, so these lookups are throttled too.
 
 /** A token bucket, kept as the time at which it is full again (GCRA). */
 interface Bucket {

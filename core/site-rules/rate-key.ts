@@ -1,5 +1,5 @@
-// Builds the key under which a rate limit counts a request: the route's id, a line break, and the value that the limit
-// counts by, such as the client's IP address.
+// Builds the key under which a rate limit counts a request: the route's id, a line break, and the name and value of
+// what the limit counts by, such as the client's IP address.
 import { decodedOnce } from '../http/named-values.ts';
 import { foldedPath } from '../http/url/path-readings.ts';
 import { hostnameOf, type Target } from '../http/url/target.ts';

@@ -65,7 +65,10 @@ export class RateWindows {
     this.#store.removeExpired(nowMs);
   }
 
-  /** Returns the key under which the request is counted, and its open window. Null if the store is full. */
+  /**
+   * Returns the key under which the request is counted, and its open window. Null if the store is full, overflow
+   * buckets included; nothing is granted then.
+   */
   #find(key: string, nowMs: number): { key: string; window?: RateWindow } | null {
     const store = this.#store;
     const own = store.get(key);

@@ -1,6 +1,6 @@
 // Applies a route's `response.setHeaders` and `removeHeaders` to its responses. A TTL in them is not applied to
 // transient responses (errors, temporary redirects, fallback pools), because no purge reaches a browser that has cached
-// one. A response that sets a cookie is kept private.
+// one. They do not make a response that sets a cookie shareable, unless the origin sent `public`.
 import { isListed } from '../glob.ts';
 import {
   directiveSeconds,

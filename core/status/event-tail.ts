@@ -1,5 +1,5 @@
-// Tails the events for a user who watches the terminal. Each event is shown once, in order; one that keeps repeating is
-// shown when it starts.
+// Tails the events for a user who watches the terminal. Events that have a message are shown in order, at most once;
+// one that keeps repeating is shown when it starts.
 
 import { definitionOf, isEventType, isProblemEvent, messageOf, type StoredEvent } from '../events/event.ts';
 import { counted } from '../text/plain-text.ts';

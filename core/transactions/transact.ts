@@ -1,9 +1,10 @@
 // The coordinator of two-phase commit for key-value writes across shards. The home, the replica group of the first key,
 // records the decision. The coordinator has no durable state: if it dies, the groups finish without it (settle.ts).
 //
-// The first attempt prepares all other groups at once and then commits with the home's own writes: two rounds. If it
-// meets another transaction, the next attempts prepare every participant, the home too, in an order that all edges
-// share, and wait for the locks. So contending transactions queue instead of aborting each other.
+// The first attempt prepares all other groups at once and then commits with the home's own writes: two rounds, unless
+// the transaction is large. If it meets another transaction, the next attempts prepare every participant, the home too,
+// in an order that all edges share, and wait for the locks. So contending transactions queue instead of aborting each
+// other.
 import { chunksOf } from '../replication/state/body-chunks.ts';
 import type { CommandResult, Commit, EntryWrite, PreparedPart } from '../replication/state/commands.ts';
 import { commandDigest } from '../replication/state/digest.ts';

@@ -16,7 +16,10 @@ export class ConfigChanges {
     this.#read = read;
   }
 
-  /** Null if the version before it cannot be read. One request at a time, however long the history is. */
+  /**
+   * Null if this version or the one before it cannot be read; a later call tries again. One request at a time, however
+   * long the history is.
+   */
   of(version: number): Promise<ConfigDiff | null> {
     const [changes, documents] = [this.#changes, this.#documents];
     const known = changes.get(version);

@@ -51,7 +51,10 @@ export function useRights(): Rights {
   return rightsOf(state.type === 'signed-in' ? state.session.roles : []);
 }
 
-/** What a version of the configuration changed; null until it is known, or if the version before it is gone. */
+/**
+ * What a version of the configuration changed; null until it is known, or if it or the version before it cannot be
+ * read.
+ */
 export function useConfigChanges(version: number): ConfigDiff | null {
   const [known, setKnown] = useState<{ readonly version: number; readonly diff: ConfigDiff | null }>();
   useEffect(() => {

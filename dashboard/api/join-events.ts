@@ -3,7 +3,10 @@ import type { ApiEvent } from '../../core/api/telemetry.ts';
 
 const KEPT = 1_000;
 
-/** A flood of failures does not push out what was read before it. */
+/**
+ * Keeps the newest `KEPT` events, several pages, so that one page of failures does not push out what was read before
+ * it.
+ */
 export function joinEvents(
   known: readonly ApiEvent[] | null,
   fresh: readonly ApiEvent[],

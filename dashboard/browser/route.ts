@@ -45,7 +45,10 @@ export function viewsFor({ mayRead, mayPurge, mayUseData }: Rights): View[] {
   });
 }
 
-/** The link to the view that shows a problem, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `config`. */
+/**
+ * The link to the view that shows a problem, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `cache`, `load` or
+ * `config`. Null for any other.
+ */
 export function linkOfSubject(subject: string, pools: readonly string[]): string | null {
   const [pool = '', ...backend] = subject.split('/');
   if (pools.includes(pool))

@@ -1,4 +1,5 @@
-// The banner at the top of every view, which shows the overall status from GET status.
+// The banner above the views, which shows the overall status from GET status. Outside the Overview it appears only if
+// something is wrong.
 import type { ComponentChildren } from 'preact';
 import type { Status } from '../../core/api/status.ts';
 import type { ApiError } from '../../worker/api/client.ts';

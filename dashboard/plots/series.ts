@@ -134,7 +134,7 @@ const REPORTED_S = 20;
 /** The start of the last ten seconds that are over. */
 const lastTenAt = ({ at }: Stats): number => Math.floor((at / 1_000 - LATE_S) / 10) * 10 - 10;
 
-/** The last ten seconds that are over and reported. */
+/** The last ten seconds that are over and reported; an interval without backends if there is no recent report. */
 export function lastTenSeconds(stats: Stats | null): StatsTenSeconds | undefined {
   if (stats === null) return undefined;
   const last = lastTenAt(stats);

@@ -1,5 +1,5 @@
-// Pretty-prints JSON for the dashboard's editors: two spaces of indentation, short lists of primitives on one line, and
-// invisible characters escaped.
+// Formats JSON for the dashboard: two spaces of indentation, short lists of primitives on one line, and invisible
+// characters escaped.
 
 const WIDTH = 80;
 

@@ -94,7 +94,7 @@ export class BackupDriver {
     else if (atMs !== null) await this.#storage.setAlarm(atMs);
   }
 
-  /** Returns the time of the next alarm. */
+  /** Returns the time of the next alarm, or null if none is needed. */
   async #runSteps(): Promise<number | null> {
     const setup = await this.#loadSetup();
     if (setup === null) {

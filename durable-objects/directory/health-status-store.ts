@@ -126,8 +126,8 @@ export class HealthStatusStore {
   }
 
   /**
-   * Counts the votes and stores the new status. Returns null if state and reason stay the same. A new state begins at
-   * `sinceAt`.
+   * Counts the votes and stores the new status. Returns null if the votes decide nothing, or if state and reason stay
+   * the same. A new state begins at `sinceAt`.
    */
   #recountVotes(pool: string, backend: string, vantages: readonly string[], sinceAt: number) {
     const [row] = this.#sql

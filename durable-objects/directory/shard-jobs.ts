@@ -1,6 +1,6 @@
-// The Directory's side of resharding jobs (resizes and restores). It stores each step of the job (core/resharding/job),
-// which a separate object, the resize driver, executes. It also starts a resize by itself when a shard is near
-// capacity.
+// The Directory's side of resharding jobs (resizes, restores, and shard resets that keep a survivor's data). It stores
+// each step of the job (core/resharding/job), which a separate object, the resize driver, executes. It also starts a
+// resize by itself when a shard is near capacity.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';

@@ -160,8 +160,8 @@ export class ShardRegistry {
   }
 
   /**
-   * Registers a replica's storage. The same nonce always gets the same reply. A new nonce means that the replica's
-   * storage was lost, so it replaces the old one with the next incarnation.
+   * Registers a replica's storage. Repeating a nonce returns the same incarnation, unless it has been superseded. A new
+   * nonce means that the replica's storage was lost, so it replaces the old one with a higher incarnation.
    */
   register(request: RegistrationRequest, nowMs: number): RegistrationReply {
     const { member, nonce } = request;
@@ -215,7 +215,10 @@ export class ShardRegistry {
     return incarnation;
   }
 
-  /** The stored nonce becomes invalid, so that the replica must register a new one, with the next incarnation. */
+  /**
+   * The stored nonce becomes invalid, so that the replica must register a new one, with a higher incarnation. Returns
+   * false if there is no such replica.
+   */
   declareLost(shard: number, member: number): boolean {
     const group = this.map().groups.find((candidate) => candidate.shard === shard);
     if (group?.members[member] === undefined) return false;

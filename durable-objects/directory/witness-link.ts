@@ -1,7 +1,8 @@
 // Backs up the Directory's record (configuration, shard map, registrations) to its witnesses, two other Durable
 // Objects, and recovers from them if the Directory's storage was lost or rolled back. Calls run in rounds that never
 // overlap, and core/directory decides what the replies mean. Witnesses are called for a change, and for a check when
-// the Directory starts in an isolate that does not know its storage: only then can the storage have been replaced.
+// the Directory starts in an isolate that does not know its storage (only then can it have been replaced), when a
+// rollback is suspected, and every six hours.
 import { advance, isSameOrDescendant, type Position, supersede } from '../../core/directory/position.ts';
 import { NO_MAP, waitingForWitnessesMessage } from '../../core/directory/refusals.ts';
 import {

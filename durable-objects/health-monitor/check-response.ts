@@ -7,7 +7,7 @@ export interface ProbeResponse {
   readonly status: number;
   /** By name in lower case, with repeated lines joined by ", ". */
   readonly fields: ReadonlyMap<string, string>;
-  /** The first 64 KiB decoded as UTF-8; '' if the check does not need the body. */
+  /** The first 64 KiB decoded as UTF-8; may be '' if the check does not need the body. */
   readonly body: string;
 }
 

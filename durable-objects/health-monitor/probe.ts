@@ -25,9 +25,10 @@ export const CHECK_MS_MAX = 60_000;
 type CheckOutcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
 
 /**
- * Never throws. Each check takes at most its `timeoutMs`, body included, and never more than a minute. The first check
- * that fails ends the probe. `transportHistory` is what is known about how to reach the backend. A refusal that matches
- * `refusals` counts as success: the backend works, but is busy. `env` has the Worker's bindings.
+ * Never throws. Each check times out after its `timeoutMs`, body included, or a minute at most; `causeOf` may take
+ * longer. The first check that fails ends the probe. `transportHistory` is what is known about how to reach the
+ * backend. A refusal that matches `refusals` counts as success: the backend works, but is busy. `env` has the Worker's
+ * bindings.
  */
 export async function probe(
   backend: ProbeAddress,
@@ -94,7 +95,10 @@ async function runCheck(
 /** After this time no more probes are started. */
 const ROUND_MS_MAX = 20_000;
 
-/** Probes every backend once and stores nothing; none without `health`. Takes at most 20 s and one probe. */
+/**
+ * Probes every backend once and stores nothing; none without `health`. Starts no probe after 20 s, and waits for the
+ * running ones; the rest are `unprobed`.
+ */
 export async function probeAll(
   { backends, health, refusals }: Pool,
   vantage: string,

@@ -1,6 +1,6 @@
-// Probes over a plain socket, for a Host header that differs from the URL: the runtime's `fetch` always sends the
-// URL's host. It reads the head of the response, and the beginning of the body if the check needs it, and then closes
-// the connection.
+// Probes over a plain socket where the runtime's `fetch` will not do, as for an IP address on Cloudflare, or a Host
+// header that differs from the URL. It reads the head of the response, and the beginning of the body if the check needs
+// it, and then closes the connection.
 import { connect } from 'cloudflare:sockets';
 import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
 import type { Fields } from '../../core/http/fields.ts';

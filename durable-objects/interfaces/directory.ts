@@ -111,7 +111,7 @@ export type RegistrationReply =
   | {
       readonly type: 'born';
       readonly groupId: string;
-      /** 1 for the first storage. Each one that replaces a lost storage has the next number. */
+      /** 1 for the first storage. Each one that replaces a lost storage has a higher number. */
       readonly incarnation: number;
       readonly epoch: number;
       readonly members: readonly ReplicaInfo[];
@@ -203,7 +203,7 @@ export interface DirectoryRpc {
   job(request: JobRequest, progress?: JobProgress): Promise<JobView>;
   /** For display: it does not wait for a witness. Earlier releases lack this call. */
   shardJob(withDisk?: boolean): Promise<ShardJob>;
-  /** Also reverts the configuration's `shards` to the actual layout. */
+  /** If a change of the configuration began the job, this also reverts its `shards` to the actual layout. */
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'>;
   /**
    * Called by a primary that is near its capacity for key-value entries. Starts a resize if `shards.countMax` allows

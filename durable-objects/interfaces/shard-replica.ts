@@ -540,7 +540,7 @@ export interface ReplicaAddress {
   readonly newestPurge?: LoggedPurge | undefined;
 }
 
-/** Sent with every request and reply, so that an edge with an old configuration notices. */
+/** Sent with lookups, reads and writes and their replies, so that an edge with an old configuration notices. */
 export interface EdgeHeader {
   readonly protocol: number;
   readonly mapEpoch: number;
@@ -561,7 +561,7 @@ export interface EdgeHeader {
 }
 
 /**
- * Refusals that every call can get. `isPartlyDone`: some of the call's commands were executed. Their request ids are
+ * Why a replica did not serve a call. `isPartlyDone`: some of the call's commands were executed. Their request ids are
  * remembered.
  */
 export type ReplicaRefusal = RefusalReason & { readonly isPartlyDone?: boolean };

@@ -56,8 +56,9 @@ export interface RecentCacheUse {
 }
 
 /**
- * How a request to a backend ended: with a status below 500, or with a higher one; without a response; or cancelled,
- * because another attempt was quicker or the client had left. `refused`: the backend was too busy.
+ * How a request to a backend ended: with a status below 500, or with a higher one; without a response; or `given-up`,
+ * because another attempt was quicker, the client had left or its upload was too large. `refused`: the backend was too
+ * busy.
  */
 export type AttemptOutcome =
   | 'answered'

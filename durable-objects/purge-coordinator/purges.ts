@@ -1,7 +1,7 @@
-// The purge coordinator, which executes all purges of cached responses and key-value entries. It stores each request,
-// has every affected shard commit it, and reports "done" only when all have. Its alarm continues whatever a deadline or
-// a restart left unfinished. A purge that is sent again joins the running one or gets its report; it is never executed
-// twice.
+// The purge coordinator, which executes the API's purges of cached responses and key-value entries, and those that an
+// edge could not complete itself. It stores each request, has every affected shard commit it, and reports "done" only
+// when all have. Its alarm continues whatever a deadline or a restart left unfinished. A purge that is sent again
+// within a day joins the running one or gets its report, and is not executed twice.
 
 import type { NewEvent } from '../../core/events/event.ts';
 import type { Intent } from '../../core/purging/intent.ts';

@@ -1,7 +1,7 @@
-// The resize driver: the Durable Object role that moves data between shards when their number changes or a backup is
-// restored. The job itself is stored in the Directory (the singleton that owns the shard map), which wakes the driver
-// with `remind`; the driver executes it step by step in its alarm. The steps' code is loaded at the first alarm, since
-// most deployments never need it.
+// The resize driver: the Durable Object role that moves data between shards when their number changes, a backup is
+// restored, or a shard is reset with a survivor's data. The job itself is stored in the Directory (the singleton that
+// owns the shard map), which wakes the driver with `remind`; the driver executes it step by step in its alarm. The
+// steps' code is loaded at the first alarm, since most deployments never need it.
 import type { DriverEnv } from './perform.ts';
 
 export class ResizeDriver {

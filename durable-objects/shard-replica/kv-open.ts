@@ -1,5 +1,5 @@
-// A shard replica's handlers for the key-value reads that have an RPC of their own, rather than being batched: one key,
-// whose value is streamed if it is large, or many keys at one instant.
+// A shard replica's handlers for two key-value reads: one key, whose value is streamed if it is large, and many keys at
+// one instant.
 
 import {
   type EntriesQuery,

@@ -1,5 +1,5 @@
-// The helpers behind every key-value read in a shard replica: they submit reads to the replication core, which enforces
-// the consistency level, and convert its rows to replies.
+// The helpers for key-value reads in a shard replica: they submit reads to the replication core, which enforces the
+// consistency level, and convert its rows to replies.
 
 import { type ReadRequirement, toReadFields } from '../../core/replication/client/read-level.ts';
 import type { ReadSpan } from '../../core/replication/state/client-requests.ts';

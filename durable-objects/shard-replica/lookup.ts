@@ -53,7 +53,9 @@ export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
   /** Records that the row served a lookup. Used rows are evicted later when space runs out. */
   recordUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
-  /** Nothing is stored for the key, and no other request has looked it up before. */
+  /**
+   * For a key with nothing stored: records the miss, and returns true if no other request is known to have missed it.
+   */
   isFirstMiss(key: string, requester: string): boolean;
 }
 

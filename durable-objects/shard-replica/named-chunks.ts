@@ -22,7 +22,7 @@ const NOTHING_STORED: LookupResult = {
   boundMs: 0,
 };
 
-/** The reply has no body if the chunks are gone. */
+/** If the chunks are gone, the reply has no body. A backup replica that lacks them refuses, since it may be behind. */
 export async function lookUpNamed(
   replica: RunningReplica,
   store: LookupStore & { hasChunk(hash: string): boolean },

@@ -1,6 +1,6 @@
 // Spreads version numbers, to take load off the Directory (the singleton that stores the configuration). A replica
 // tracks the newest versions of configuration, health and shard map that any caller has sent, and piggybacks them on
-// every reply, so that an outdated edge learns of newer ones from the shards that it calls anyway. While it gets many
+// its replies, so that an outdated edge learns of newer ones from the shards that it calls anyway. While it gets many
 // calls, it also polls the Directory on behalf of all its edges. Its replies state how long ago that was, so the edges
 // need not poll.
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';

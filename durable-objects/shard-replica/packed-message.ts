@@ -1,5 +1,5 @@
 // Encodes prepare messages for transport between replicas. The items of an entry are the same bytes as in the log, so
-// they are encoded once for both backups and all three disks, and not cloned object by object.
+// they are encoded once for all backups and their disks, and not cloned object by object.
 import type { Message } from '../../core/replication/state/messages.ts';
 import type { PackedMessage } from '../interfaces/shard-replica.ts';
 import { decodeItems, encodeItems } from '../storage/item-codec.ts';

@@ -1,5 +1,5 @@
 // The RPC handlers of one replica of a shard: cache lookups, key-value reads and writes, fetch leases and replication
-// messages. Each call becomes an event of the running replica (replica-host.ts), or is relayed to the primary.
+// messages. Most calls become events of the running replica (replica-host.ts), or are relayed to the primary.
 // core/replication decides about the protocol, core/cache about stored responses.
 
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';

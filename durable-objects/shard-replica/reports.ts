@@ -18,7 +18,7 @@ export class CapacityReporter {
     this.#notify = notify;
   }
 
-  /** O(1). If the Directory fails, or is of an earlier release, the report is repeated in a minute. */
+  /** Reports at most once a minute while the shard is near capacity, so a failed report is simply repeated. O(1). */
   check(state: ReplicaState): void {
     if (!isNearCapacity(state) || Date.now() - this.#reportedAt < EVERY_MS) return;
     this.#reportedAt = Date.now();

@@ -77,7 +77,7 @@ const TIMED_OUT: RequestOutcome = { type: 'timed-out' };
 export const REQUEST_TIMEOUT_MS = 5_000;
 
 /**
- * The most log entries in flight. Each costs three objects a transaction and two of them a call, so fewer and fuller
+ * The most log entries in flight. Each costs every replica a transaction and every backup a call, so fewer and fuller
  * entries carry more commands. With two, one is on its way while the next fills.
  */
 const WINDOW_MAX = 2;

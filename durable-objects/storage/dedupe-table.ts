@@ -1,4 +1,4 @@
-// Deduplicates commands: stores the first result of each request id in SQL. Every command leaves one on every replica,
+// Deduplicates commands: stores the first result of each request id in SQL. Most commands leave one on every replica,
 // and almost none is ever read again. So the results of many commands share a row, called a run, and an in-memory index
 // finds the runs that may hold an id. Each row of a table or an index is a page to write, and a row to pay for on
 // Cloudflare.

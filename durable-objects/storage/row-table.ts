@@ -29,7 +29,7 @@ interface KnownKey {
 
 export class RowTable {
   readonly #sql: SqlStorage;
-  /** An LRU cache, since applying an op reads the same heads several times, and hot keys are always in use. */
+  /** Applying an op reads the same heads several times. Only loading or writing a key counts as a use. */
   readonly #recent = new LruMap<string, KnownKey>(REMEMBERED_KEYS_MAX);
   readonly #rowCache = new RowMemory(READ_ROWS_BYTES_MAX);
   /** The last HTTP row that was checked for expiry; null = none in the present pass. */

@@ -1,8 +1,8 @@
 // The in-memory index of dedupe-table.ts, which stores the results of many request ids in each numbered SQL row (a
-// "run"). It tells which runs may hold an id, so that a new id usually needs no SQL. An id takes six bytes: the run's
-// number and 16 bits of the id's hash. The tables use open addressing (linear probing) and fill one after the other, so
-// the oldest is dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a false
-// positive.
+// "run"). It tells which runs may hold an id, so that a new id usually needs no SQL. An id takes a slot of four bytes:
+// the run's number and 16 bits of the id's hash. The tables use open addressing (linear probing) and fill one after the
+// other, so the oldest is dropped as a whole once its runs are gone. With 100 full tables, about one new id in 160 is a
+// false positive.
 
 const SLOTS = 2 ** 15;
 /** Five eighths full. Beyond that, more and more slots must be probed. */

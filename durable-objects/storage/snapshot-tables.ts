@@ -1,7 +1,7 @@
 // Reads and clears a replica's tables for a snapshot, by which a replica that is too far behind gets the state of
 // another, part by part. The tables are listed in snapshot order, and each row is sent as the write that recreates it.
 // A new table of replicated state must be added here: otherwise replicas that install a snapshot would differ from the
-// others. The test "knows of every table whether it is part of a snapshot" checks this.
+// others. test/workerd/sqlite-store.test.ts checks this.
 import type { Invalidation, Row, Tombstone, Write } from '../../core/replication/state/store.ts';
 import { rowsOfRun } from './dedupe-table.ts';
 import { type RecordColumns, recordOf } from './record-table.ts';

@@ -203,7 +203,9 @@ export class SqliteStore implements ReplicaStore {
     this.#ranks.use(row);
   }
 
-  /** Nothing is stored for the key, and no other request has looked it up before. */
+  /**
+   * For a key with nothing stored: records the miss, and returns true if no other request is known to have missed it.
+   */
   isFirstMiss(key: string, requester: string): boolean {
     return this.#missed.isFirst(key, requester);
   }

@@ -30,7 +30,7 @@ const keyOf = (pool: string, backend: string): string => JSON.stringify([pool, b
 
 const NO_FAILURES: ReadonlySet<AttemptCount['outcome']> = new Set(['answered', 'refused', 'given-up']);
 
-/** A cancelled attempt is not a failure, since another one was quicker. O(sample). */
+/** Refused and abandoned attempts are not the backend's failures. O(sample). */
 export function countAttempts(ten: BackendTens, item: AttemptCount): void {
   const isFull = ten.size >= BACKENDS_MAX && !ten.has(keyOf(item.pool, item.backend));
   const [pool, backend] = isFull ? [OTHER, OTHER] : [item.pool, item.backend];

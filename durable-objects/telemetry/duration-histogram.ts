@@ -4,7 +4,7 @@
 /** Factor between buckets. A quantile is then accurate to 5 %: (1 + α) / (1 − α) with α = 0.05. */
 const GROWTH = 1.05 / 0.95;
 const LOG_GROWTH = Math.log(GROWTH);
-/** 1 h; longer durations count as this. Takes 151 buckets. */
+/** 1 h; longer durations count as this. Takes about 150 buckets. */
 const DURATION_MAX_MS = 3_600_000;
 
 /** Weight by bucket. Bucket 0 has durations below 1 ms, bucket k those in (GROWTH^(k−2), GROWTH^(k−1)] ms. */

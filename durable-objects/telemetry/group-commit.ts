@@ -1,6 +1,6 @@
-// Group commit: the telemetry batches of a second share one transaction, so that the rows of all isolates are written
-// once. A batch is acknowledged only when it is stored, and its isolate sends it again otherwise, so no restart loses
-// one.
+// Group commit: under load, the telemetry batches of a second share one transaction, so that the rows of all isolates
+// are written once. A batch is acknowledged only when it is stored, and its isolate sends it again otherwise, so no
+// restart loses one.
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 
 const COMMIT_DELAY_MS = 1_000;

@@ -58,8 +58,8 @@ export class SecondRing {
   }
 
   /**
-   * Ignores counts that are older than five minutes. `cacheUse`: a text to keep until the next batch, in a row that is
-   * written anyway.
+   * Ignores counts so old that their row has been reused. `cacheUse`: a text to keep until the next batch, in a row
+   * that is written anyway.
    */
   count({ requests, attempts = [] }: Pick<TelemetryBatch, 'requests' | 'attempts'>, cacheUse = ''): void {
     const tens = new Map<number, Row>();

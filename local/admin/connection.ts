@@ -23,7 +23,7 @@ export interface Connection {
 
 export type Warn = (path: string, message: string) => void;
 
-/** Longer than the slowest call, a purge. */
+/** The default timeout of a call. It is long enough for a purge. */
 const TIMEOUT_MS = 30_000;
 
 /** The file in a state directory that holds the URL of its edge. */

@@ -5,7 +5,10 @@ import { StartError } from '../support/start-error.ts';
 export type FieldErrors = readonly { readonly path: string; readonly message: string }[];
 
 export class Failure extends StartError {
-  /** A problem code of the API, or `usage`, `no-edge`, `unreachable` or `not-an-edge`. */
+  /**
+   * A problem code of the API, or one of the CLI's own, such as `usage`, `no-edge`, `unreachable`, `not-an-edge` or
+   * `failed`.
+   */
   readonly code: string;
   readonly errors: FieldErrors | undefined;
 

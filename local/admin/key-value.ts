@@ -139,7 +139,7 @@ export async function listNames(api: ApiClient, output: Output, groupsOf: string
   output.write(output.json ? `${JSON.stringify(listed)}\n` : names.map((name) => `${name}\n`).join(''));
 }
 
-/** Prints a line for each change, until the command is ended. A connection that ends is opened again without a gap. */
+/** Prints a line for each change. A connection that ends is reopened from the last event; if that fails, it throws. */
 export async function watchKeys(
   api: ApiClient,
   output: Output,

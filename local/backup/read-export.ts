@@ -1,6 +1,7 @@
-// Reads an export file for `roundel restore` in two passes: the first verifies all of it, the second yields the writes
-// that restore it. An export is taken while writes go on, so later lines may replace or purge earlier ones, which are
-// then skipped. It holds one part, one value, and the positions of those purges and changes in memory.
+// Reads an export file for `roundel restore`. `verifyExport` checks all of it once; `exportedWrites` rereads it on each
+// call (survey, upload, each namespace) and yields the writes and deletions that restore it. An export is taken while
+// writes go on, so later lines may replace or purge earlier ones, which are then skipped. It holds one part, one large
+// value per shard, and the positions of those purges and changes in memory.
 import {
   type DeletedEntry,
   type EntryAddress,
@@ -26,7 +27,7 @@ export interface VerifiedExport {
   readonly end: ExportEnd;
   /** The checksum of the last part, and so of the whole file. */
   readonly sha256: string;
-  /** The number of entries that the scans found, without those that were created behind them. */
+  /** The number of entries that the shard scans found. Lines for writes during the export are not counted. */
   readonly pairs: number;
   /** By shard and scope: the last line that invalidates the earlier entries in it. */
   readonly voidedAt: ReadonlyMap<string, number>;

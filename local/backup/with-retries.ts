@@ -28,7 +28,7 @@ export async function withRetries<T>(call: () => Promise<T>, onRetry: (error: Ap
   }
 }
 
-/** Like `withRetries`, with a timeout for each call. */
+/** Like `withRetries`, and gives each call a signal with a longer timeout than the client's default. */
 export const withRetriesAndTimeout = <T>(
   call: (options: { signal: AbortSignal }) => Promise<T>,
   onRetry: (error: ApiError) => void,

@@ -11,7 +11,10 @@ import { manifestIn, specIn } from './manifest.ts';
 const NOT_PORTABLE = /^(workspace|link|portal|catalog|patch):/;
 const LOCAL = /^(?:file:(?:\/\/(?=\/))?|(?=\.\.?\/|~\/|\/))(.*)/;
 
-/** The value for `dependencies.roundel`; null if nothing records where the package came from, or that file is gone. */
+/**
+ * The value for `dependencies.roundel`. Null if no portable source of the package is recorded, or that file is gone;
+ * the caller then uses `repack`.
+ */
 export function ownDependency(packageFolder: string, project: string): string | null {
   const own = realpathSync(packageFolder);
   // A clone, which npm links and builds.

@@ -14,7 +14,7 @@ import { isDemoConfig } from './demo-config.ts';
 export type InitialConfig =
   /** `text` is plain JSON, however the file has it. */
   | { readonly type: 'file'; readonly path: string; readonly text: string }
-  /** Only for a state that holds nothing else. */
+  /** Applied only if the state has never been configured, or still has a demo configuration. */
   | { readonly type: 'demo'; readonly text: string };
 
 /** Throws a StartError that names every bad field. `folder` is where a relative path starts. */

@@ -50,7 +50,10 @@ function thisMachine(): Machine {
   };
 }
 
-/** True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. */
+/**
+ * True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. False also
+ * if the configuration cannot be read.
+ */
 export async function hasConcurrencyLimit({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
   const current = await clientOf(control)
     .config()

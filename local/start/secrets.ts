@@ -11,7 +11,10 @@ type Variables = Readonly<Record<string, string | undefined>>;
 const INHERITED =
   /^(?:_|PATH|HOME|USER|LOGNAME|SHELL|PWD|OLDPWD|INIT_CWD|TMPDIR|TZ|LANG|TERM|\w*_PROXY|(?:LC|LD|DYLD|XDG|SSH|SSL|SUDO|GPG|NODE|NPM|YARN|GIT|GH|GITHUB|ACTIONS|CI|DOCKER|KUBERNETES|VAULT|AWS|AZURE|GOOGLE|CLOUDFLARE|WRANGLER)_\w*)$/i;
 
-/** The environment takes precedence over the file. `ROUNDEL_SECRETS`, if set, lists all that is taken from the environment. */
+/**
+ * The environment takes precedence over the file, unless its value is empty. `ROUNDEL_SECRETS`, if set, lists all that
+ * is taken from the environment.
+ */
 export function secretsOf(environment: Variables, file: Variables): Record<string, string> {
   const listed = environment.ROUNDEL_SECRETS?.split(/[\s,]+/);
   const isTaken = (name: string) => listed?.includes(name) ?? !INHERITED.test(name);

@@ -1,5 +1,6 @@
-// Supervises the workerd processes of a self-hosted server: restarts those that crash or hang, restarts them after the
-// clock was set back or a database file was damaged, and drains them at shutdown.
+// Supervises the workerd processes of a self-hosted server. It restarts those that crash or hang, all of them after the
+// clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
+// shutdown.
 import { setTimeout as pause } from 'node:timers/promises';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
@@ -171,7 +172,7 @@ export class ClockWatch {
     this.#offsetMs = now() - passed();
   }
 
-  /** Returns by how many ms the clock was set back since the last check, or 0 if it was not. */
+  /** Returns by how many ms the clock was set back, or 0 until the steps back add up to `SET_BACK_MS`. */
   setBackMs(): number {
     const offsetMs = this.#now() - this.#passed();
     const backMs = this.#offsetMs - offsetMs;

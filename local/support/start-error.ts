@@ -1,4 +1,4 @@
-// An error that the user can act on, such as one that stops a start. It is printed as one line, without a stack.
+// An error that the user can act on, such as one that stops a start. Its message is printed without a stack.
 
 export class StartError extends Error {
   override readonly name = 'StartError';

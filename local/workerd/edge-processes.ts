@@ -222,8 +222,8 @@ export class EdgeProcesses {
 const PATH_MAX = 103;
 
 /**
- * Where the processes call each other. Only this user may open it, since the objects require no token. In the state
- * folder, or a temporary one if sockets cannot be there. `longest`: the longest name of a socket.
+ * Returns the folder for the server's Unix sockets. Only this user may open it, since the objects require no token. It
+ * is in the state folder, or a temporary one if sockets cannot be there. `longest`: the longest name of a socket.
  */
 export async function socketFolder(statePath: string, longest: string): Promise<string> {
   const usual = join(statePath, 'sockets');

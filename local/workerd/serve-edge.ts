@@ -62,7 +62,7 @@ export interface ServedEdge {
 
 export interface ServedProcess {
   readonly first: RunningWorkerd;
-  /** Unix socket that leads to no other process; null if there is none. */
+  /** Unix socket that leads to no other process; null if there is only one process. */
   readonly ownSocket: string | null;
   /** Where its heartbeats go. They need the variable ROUNDEL_HEARTBEAT_KEY. */
   readonly heartbeat: RequestOptions;

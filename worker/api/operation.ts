@@ -50,7 +50,10 @@ export interface OperationDefinition<Query, Body> {
   /** Roles besides `admin`. "anyone" needs no token, "any-token" a token of any role. */
   readonly allowed: readonly Role[] | 'anyone' | 'any-token';
   readonly summary: string;
-  /** Validates the query's values. Unknown parameters are ignored, except near misses. */
+  /**
+   * Validates the query's values. Unknown parameters are ignored, except near misses and, on key-value paths, those in
+   * `KV_NEVER_IGNORED`.
+   */
   readonly query?: QuerySchema<Query>;
   /** Only describes the headers: the call reads them itself. */
   readonly headers?: z.ZodObject;

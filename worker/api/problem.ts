@@ -53,7 +53,10 @@ export interface ProblemExtras {
   readonly members?: Readonly<Record<string, unknown>>;
 }
 
-/** Thrown by calls, and turned into a response in one place (admin-api.ts). */
+/**
+ * Thrown by handlers. The admin API (admin-api.ts) turns it into a problem document; other interfaces, such as Redis,
+ * into their own errors.
+ */
 export class Problem extends Error {
   readonly code: ProblemCode;
   readonly extras: ProblemExtras;

@@ -12,7 +12,10 @@ const DASHBOARD_HEADERS = {
   'cache-control': 'no-cache',
 } as const;
 
-/** `path`: below the control plane's prefix, "/page/main.js". null where there is no such file. */
+/**
+ * `path`: below the control plane's prefix, "/page/main.js". Returns null if the request is not for a dashboard file;
+ * the admin API then handles it.
+ */
 export async function serveDashboardFile(request: Request, path: string): Promise<Response | null> {
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   const isPage = path === '/';

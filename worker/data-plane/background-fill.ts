@@ -1,7 +1,7 @@
-// Background fill: a range request that misses causes the full response to be fetched into the cache. It is fetched in
-// parallel with the range, so that a client that seeks to the end of a video does not wait for everything before it,
-// and under a lease (the shard's exclusive permission to store this key), so that only one edge does it. "bytes=0-"
-// requests the full response itself and needs none of this.
+// Background fill: a range request that misses causes the full response to be fetched into the cache. Unless the range
+// is short, it is fetched in parallel with the range. A client that seeks to the end of a video does not wait for
+// everything before it. A lease (the shard's exclusive permission to store this key) ensures that only one edge does
+// it, as long as the shard is reachable. "bytes=0-" requests the full response itself and needs none of this.
 
 import { decideBackgroundFill } from '../../core/cache/storing/range-fill.ts';
 import type { Reservation } from '../../core/memory-budget.ts';

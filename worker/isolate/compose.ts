@@ -1,5 +1,5 @@
-// The composition root: builds the `Edge`, the set of services and state that all requests of an isolate share. It is
-// the only module that creates the clock, the random source, and the components that last as long as the isolate.
+// The composition root: builds the `Edge`, the set of services and state that all requests of an isolate share. It
+// creates the clock, the random source, and the components that last as long as the isolate.
 
 import { waitUntil } from 'cloudflare:workers';
 import { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';

@@ -1,11 +1,12 @@
 // Keeps the isolate's snapshot (configuration, backend health and shard map) up to date. Its source is the Directory,
-// the singleton Durable Object that stores them. The snapshot is kept younger than `staleness.configMs` by checks:
-// polling the Directory, comparing the version numbers in shards' replies, or adopting the checks of other isolates in
-// the data center. The older it is, the longer a request waits for the Directory, which may be on another continent.
+// the singleton Durable Object that stores them. While the Directory is reachable, the snapshot is kept younger than
+// `staleness.configMs` by checks: polling the Directory, comparing the version numbers in shards' replies, or adopting
+// the checks of other isolates in the data center. The older it is, the longer a request waits for the Directory, which
+// may be on another continent. If that wait times out, the old snapshot is used.
 //
-// One request at a time queries it, and leaves the reply in plain variables. Other requests poll these with their own
-// timers: a promise that another request resolves may continue in the wrong context, or hang if that request is
-// cancelled.
+// One request at a time queries the Directory, and leaves the reply in plain variables. Other requests poll these with
+// their own timers: a promise that another request resolves may continue in the wrong context, or hang if that request
+// is cancelled.
 
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
@@ -34,7 +35,7 @@ const CHECK_WAIT_MS_MIN = 100;
 /** Reached at an age of one minute. Enough for a Directory that is far. */
 const CHECK_WAIT_MS_MAX = 1_500;
 const FIRST_WAIT_MS = 2000;
-/** After a request's wait has timed out, other requests do not wait for this long. */
+/** For this long after a request's wait has timed out, other requests use the old snapshot without waiting. */
 const GAVE_UP_MS = DEFAULT_AGE_LIMITS.trustedMs;
 /** After this time a check may have died with its request, and another may start. */
 const CHECK_EXPIRES_MS = 1500;

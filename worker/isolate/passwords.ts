@@ -1,5 +1,6 @@
 // Verifies HTTP Basic credentials (RFC 7617) for routes with `basicAuth`. PBKDF2 is expensive, so the isolate caches
-// the results, and a budget throttles clients that send wrong passwords.
+// the results, and budgets per client and per isolate limit the hashing. When the isolate's is spent, clients that sent
+// no wrong password may be throttled too.
 import { type PasswordHash, parsePasswordHash } from '../../core/config/schema/password-hash.ts';
 import { isSameText } from '../../core/same-text.ts';
 import {
@@ -37,7 +38,10 @@ export class Passwords {
     this.#hashing = new SingleFlight(now, HASH_TIMEOUT_MS);
   }
 
-  /** `authorization`: the header as received; `users`: hashes by name; `client`: whose budget a wrong password spends. */
+  /**
+   * `authorization`: the header as received; `users`: hashes by name; `client`: whose budget a wrong password spends,
+   * besides the isolate's.
+   */
   async check(
     authorization: string | null,
     users: Readonly<Record<string, string>>,
@@ -58,7 +62,8 @@ export class Passwords {
       if (delayMs > 0) await sleep(delayMs);
       if (result?.type === 'right') this.#rememberRight(client, digest);
       if (result !== null) return result;
-      // One hash at a time, so concurrent requests share its result and cannot overdraw the budget.
+      // One hash at a time per isolate, so concurrent requests cannot overdraw the budget. Waiters decide again; only
+      // those with the same credentials reuse the result.
       await this.#hashing.run('', async () => {
         if (isSameText(await hashOf(given.password, hash), hash.hash) && isUser) {
           this.#rememberRight(client, digest);

@@ -187,7 +187,7 @@ export class CacheClient {
 
   /**
    * Requests chunks from any replica. An older release sends that range of the present response, so check their hashes.
-   * If the key has moved, they may be in the group before or after.
+   * If the key has moved, they may be in the group before or after. Returns null if none of these sends them.
    */
   async chunks(
     map: ShardMap,

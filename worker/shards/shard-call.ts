@@ -1,7 +1,7 @@
-// Makes the edge's RPCs to a shard's replicas, alone or batched, through admission control (shard-gates.ts) and the
-// retry loop with failover (runtime/retry-loop.ts). Each attempt makes a Durable Object stub of its own, since a stub
-// is dead after an exception and belongs to the request that made it. Batched operations share the stub of the request
-// that sends the batch.
+// Makes the edge's RPCs to a shard's replicas, alone or batched. Except for calls to one given replica, they go through
+// admission control (shard-gates.ts) and the retry loop with failover (runtime/retry-loop.ts). Each attempt makes a
+// Durable Object stub of its own, since a stub is dead after an exception and belongs to the request that made it.
+// Batched operations share the stub of the request that sends the batch.
 import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { type AdaptiveTimeout, SILENCE_MAX_MS } from '../../core/overload/call-gate.ts';
 import { type FailedTry, type GroupCall, needsRelay, thrown } from '../../core/sharding/group-call.ts';

@@ -1,6 +1,6 @@
 // Admission control for an isolate's shard calls: passes each operation through a gate, which combines a concurrency
-// limit, a queue and a circuit breaker (core/overload/call-gate.ts). There is one gate per shard and lane (class of
-// operation).
+// limit, a queue and, for small cache lookups, a circuit breaker (core/overload/call-gate.ts). There is one gate per
+// shard and lane (class of operation).
 
 import {
   CALL_LIMITS,
@@ -21,8 +21,9 @@ import { type Background, sleep } from '../../runtime/waiting.ts';
 import { transferred } from './transfer.ts';
 
 /**
- * Each lane of a shard has its own gate. So purges never queue behind lookups or fills, and a shard without a majority
- * still serves the consistency levels that need none. What ends a transaction never queues behind calls that wait for it.
+ * Each lane of a shard has its own gate. So purges never queue behind cache lookups or fills, and a shard without a
+ * majority still serves the consistency levels that need none. A transaction's commits and aborts (`outcome`) never
+ * queue behind calls that wait for them.
  */
 export type Lane = `${'lookup' | 'large'} ${ReadRequirement['level']}` | 'fill' | 'outcome' | 'other';
 
@@ -43,7 +44,7 @@ interface Operation<O> {
   readonly probe: ((admission: Admission) => Promise<unknown>) | undefined;
 }
 
-/** More than a shard map has lanes. */
+/** More than shards × lanes, so that no gate in use is evicted. */
 const GATES_MAX = 8_192;
 
 export class ShardGates {

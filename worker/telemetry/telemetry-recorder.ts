@@ -40,7 +40,7 @@ export interface AttemptSeen extends Pick<AttemptCount, 'pool' | 'backend' | 'ki
   readonly durationMs: number;
 }
 
-/** A request that got an error from the edge itself, because no backend responded. */
+/** A request that got an error from the edge itself, as when no backend responded or a secret is missing. */
 export interface FailedRequest {
   /** Epoch ms. */
   readonly at: number;
@@ -123,7 +123,10 @@ export class TelemetryRecorder {
   #work: ShardWork = NO_WORK;
   /** Failures with the same cause share an event: its request ids, by that cause, until it is sent. */
   #failures = new Map<string, string[]>();
-  /** Events that count requests, by type and shard. One of each goes with a batch, whatever else is dropped. */
+  /**
+   * Events that count requests, by type and subject (a shard, or memory). One of each goes with a batch, whatever else
+   * is dropped.
+   */
   readonly #incidents = new Map<string, NewEvent & { readonly detail: { count: number } }>();
   #explanations: KeptExplanation[] = [];
 

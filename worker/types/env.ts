@@ -23,7 +23,7 @@ export interface Env {
   ROUNDEL_REGION?: string;
   /**
    * The region where Directory, Telemetry, PurgeCoordinator and the counters of rate limits are created, and stay.
-   * Default: the first of `shards.regions`.
+   * Default: "enam" for the Directory, and the first of `shards.regions` for the others.
    */
   ROUNDEL_HOME?: string;
   /** Confines all Durable Objects: "eu", "us", "fedramp" or "fedramp-high". It cannot change after the first request. */

@@ -70,7 +70,10 @@ export class BypassFetches {
     return url.fetches.find(({ leader }) => matchesSelecting(variant, leader.fields)) ?? null;
   }
 
-  /** Returns the fetch to wait for, or starts a new one that the waiter leads. Returns null if too many are running. */
+  /**
+   * Returns the fetch to wait for, or starts a new one that the waiter leads. Returns null if too many are running; the
+   * request is then not coalesced.
+   */
   join(waiter: Waiter, nowMs: number): BypassFetch | null {
     const running = this.find(waiter, nowMs);
     const url = this.#urls.get(waiter.id) ?? this.#add(waiter.id, nowMs);

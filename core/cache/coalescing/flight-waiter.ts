@@ -170,7 +170,10 @@ export class FlightWaiter {
     this.#lastFetchId = fetchId ?? this.#lastFetchId;
   }
 
-  /** Records the majority's reply. Returns false if the lease belongs to a fetch other than the local one. */
+  /**
+   * Records the majority's reply. Returns false if the lease belongs to a fetch other than the local one, or that one
+   * was replaced.
+   */
   confirm({ localFetch, upTo }: ConfirmationRequest, fetchId: string, confirmation: Confirmation): boolean {
     return this.#flight?.confirm(localFetch, fetchId, upTo, confirmation) ?? false;
   }

@@ -9,7 +9,7 @@ import type { LocalFetch, SharedResponse } from './local-fetch.ts';
 const LEADER_TIMEOUT_MS = 300;
 /** A flight with this many waiting requests is busy: new requests join it without calling the shard. */
 export const BUSY_WAITERS = 64;
-/** All waiting requests together poll this often, and each one at least once a second. */
+/** Limits how often all requests of a flight poll together, except that each one polls at least once a second. */
 const POLLS_PER_SECOND = 15_000;
 const PAUSE_MAX_MS = 1_000;
 const KEYS_MAX = 1_000;

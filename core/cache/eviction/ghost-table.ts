@@ -1,8 +1,8 @@
 // Lets the eviction policy recognize a key that returns soon after its eviction. The table is bounded, and holds for
-// each evicted entry (ghost) a hash, a time and a small number for each, but no key. As in the S3-FIFO paper (§4.2),
-// buckets are never cleaned: an entry disappears when it is too old or is overwritten. An entry takes 8 bytes, a bucket
-// half a CPU cache line. Two keys with the same 32-bit hash collide once in some 10^8 lookups, which only puts an entry
-// into the wrong queue.
+// each evicted entry (ghost) a hash, a time and a small number, but no key. As in the S3-FIFO paper (§4.2), buckets are
+// never cleaned: an entry disappears when it is too old or is overwritten. An entry takes 8 bytes, a bucket half a CPU
+// cache line. Two keys with the same 32-bit hash collide once in some 10^8 lookups, which only puts an entry into the
+// wrong queue.
 
 const WAYS = 4;
 const CAPACITY_MIN = 64;

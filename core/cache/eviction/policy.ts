@@ -1,6 +1,5 @@
 // The interface of an eviction policy, which decides which entry to evict when space runs out. Entries have numbered
-// slots, assigned by their owner: `SizedCache` for an isolate's memory, a shard's Durable Object for its stored rows. A
-// policy orders slots; it stores no keys and does not know the capacity.
+// slots, which `SizedCache` assigns. A policy orders slots; it stores no keys and does not know the capacity.
 
 export interface EvictionPolicy {
   /**

@@ -1,5 +1,5 @@
 // An in-memory cache with a pluggable eviction policy, which never exceeds its limit in bytes. Isolates use it for
-// their caches, and the benchmark tools use it to compare policies.
+// their caches, shards to rank their stored rows for eviction, and the benchmark tools use it to compare policies.
 import type { EvictionPolicy } from './policy.ts';
 
 const SLOTS_MIN = 64;

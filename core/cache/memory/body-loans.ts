@@ -28,7 +28,10 @@ class Share implements Loan {
   }
 }
 
-/** Loans may use half of the budget. A shard can send these bodies too, whereas origin fetches have no alternative. */
+/**
+ * Cached bodies get memory only while the budget stays at most half full. A shard can send these bodies too, whereas
+ * origin fetches have no alternative.
+ */
 const RESERVED_BYTES_MAX = BUFFER_BYTES_MAX / 2;
 /**
  * Chunked downloads must leave this much free, so that slow downloads of the largest bodies do not send all other

@@ -60,8 +60,8 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   }
 
   /**
-   * Null if the shard must decide. Only fresh responses that may be used without revalidation are returned. O(variants
-   * × fields).
+   * Null if the shard must decide. Only responses that need no revalidation or background refresh are returned.
+   * O(variants × fields).
    */
   find(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
     return this.#choose(key, request, nowMs, policy, false);

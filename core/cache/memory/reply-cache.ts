@@ -83,7 +83,7 @@ export class ReplyCache<H extends CachedReply> {
     if (known === undefined) return [];
     const isUsable = (held: H) => mayBeUsed(held, nowMs);
     if (known.every(isUsable)) return known;
-    // Keep them: the next reply from their group may renew them.
+    // Keep them while a later reply from their group may still renew one.
     if (!known.some((held) => isWorthKeeping(held, nowMs))) this.#entries.delete(key);
     return known.filter(isUsable);
   }

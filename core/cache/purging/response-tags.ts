@@ -34,7 +34,7 @@ export interface TagOptions {
   readonly cacheGroups: boolean;
 }
 
-/** True if tags may be read from this header. `name` in lower case. */
+/** True for the route's tags header, and for the default ones even if the route names another. `name` in lower case. */
 export function isTagsHeader(name: string, tagsHeader: string): boolean {
   return name === tagsHeader.toLowerCase() || COMMA_LISTS.has(name) || BLANK_LISTS.has(name);
 }

@@ -53,8 +53,8 @@ const NOT_MODIFIED_FIELDS = new Set([
 ]);
 
 /**
- * Several ranges are assembled in memory. If the body is larger than this, all of it is sent, as RFC 9110 §14.2
- * permits.
+ * Several ranges are assembled in memory. If the full response is larger than this, all of it is sent, as RFC 9110
+ * §14.2 permits.
  */
 const MULTIPART_BYTES_MAX = 4_194_304;
 

@@ -35,8 +35,8 @@ export function selectStored(
 }
 
 /**
- * RFC 9111 §4.1: a cache may normalize selecting headers "in a way that is known to have identical semantics". So a
- * response that states its language matches every client that prefers that language.
+ * RFC 9111 §4.1: a cache may normalize selecting headers "in a way that is known to have identical semantics". So
+ * Accept-Language matches if the client prefers the language that the response states.
  */
 function matchesRequest({ vary, fields: of }: StoredResponse, fields: Fields): boolean {
   if (matchesSelecting(vary, fields)) return true;

@@ -26,7 +26,7 @@ export type HeadUpdate =
       readonly variant: string;
       readonly keepMs: number;
     }
-  /** The HEAD response differs, so the stored response becomes stale. */
+  /** The HEAD response differs, proves nothing or forbids storing, so the stored response becomes stale. */
   | { readonly type: 'outdated' }
   /** The HEAD response does not affect the stored response. */
   | { readonly type: 'unrelated' };

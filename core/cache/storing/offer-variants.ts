@@ -1,6 +1,6 @@
-// Handles a request that no stored variant of its URL matches. The origin gets the ETags of all variants and may select
-// one of them with a 304 (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). No body is then transferred, and that response is
-// stored for requests like this one too.
+// Handles a request that no stored variant of its URL matches. The origin gets the ETags of suitable variants and may
+// select one of them with a 304 (RFC 9111 §4.3.1, §4.3.2; RFC 9110 §13.1.2). No body is then transferred, and that
+// response is stored for requests like this one too.
 
 import { acceptsCoding } from '../../http/accept-encoding.ts';
 import { parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';

@@ -135,7 +135,9 @@ export interface ResponseContext {
   readonly receivedAt: number;
 }
 
-/** The checks that depend only on the response. Responses that a 304 has freshened pass through here again. */
+/**
+ * The checks of the response, given the request's identity. Responses that a 304 has freshened pass through here again.
+ */
 export function evaluateResponse(
   response: ReceivedResponse,
   context: ResponseContext,
@@ -262,7 +264,10 @@ function checkCacheable(
   return isPermitted ? null : 'no-freshness';
 }
 
-/** A response that sets a cookie is stored only if the origin explicitly states that it is fresh for everyone. */
+/**
+ * By default, a new response that sets a cookie is stored only if the origin explicitly states that it is fresh for
+ * everyone.
+ */
 function forbiddenByCookie(
   { ms, from }: Lifetime,
   { isConfirmed = false }: ResponseContext,
@@ -356,8 +361,8 @@ function listOf(limited: 'all' | readonly string[] | null): readonly string[] {
 }
 
 /**
- * Equal for equal key parts and selecting headers, and different otherwise; empty if there are none. A part of a
- * representation is stored beside the complete one.
+ * Equal for equal key parts and selecting headers, and different otherwise; empty for a complete response without any.
+ * A part of a representation is stored beside the complete one.
  */
 export function variantOf({
   keyParts,

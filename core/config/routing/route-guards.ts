@@ -23,8 +23,9 @@ import { compileSelfRedirect } from './self-redirect.ts';
 export type FindUnmetCondition = (route: Route) => string | null;
 
 /**
- * Returns null if the path has too many readings (interpretations by an origin) to check. `target` is the URL that the
- * client requested; `requested` is the target of the received request. O(readings × routes × length).
+ * Returns null if the path has too many readings (interpretations by an origin) to check; the edge then rejects the
+ * request. `target` is the URL that the client requested; `requested` is the target of the received request. O(readings
+ * × routes × length).
  */
 export type FindGuards = (
   taken: RouteMatcher,

@@ -21,7 +21,10 @@ export type { Requester };
 export interface RouteTable {
   /** `host` is in lower case with its port, if any; `path` is raw, without the query. O(routes × length). */
   match(host: string, path: string, method: string, received?: Fields, query?: string): Route | null;
-  /** Returns the route of a request, and the URL that the client requested. O(routes × length). */
+  /**
+   * Returns the route of a request, and the URL that the client requested; null if no route matches. O(routes ×
+   * length).
+   */
   route(target: Target, method: string, requester: Requester, unmet?: FindUnmetCondition): Routed | null;
   /** Why each route before the one that takes the request does not: `host`, `path`, `method`, a condition, or `redirect to itself`. */
   passedOver(
@@ -40,7 +43,10 @@ export interface RouteTable {
 export interface Routed {
   readonly route: Route;
   readonly target: Target;
-  /** Other routes whose access rules the request must pass (route-guards.ts). Null: they cannot be determined. */
+  /**
+   * Other routes whose access rules the request must pass (route-guards.ts). Null if they cannot be determined: the
+   * request is then rejected.
+   */
   readonly guards: readonly Guard[] | null;
   /** Maximum size of the request body; null if there is no limit. */
   readonly bodyBytesMax: number | null;

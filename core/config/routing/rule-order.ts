@@ -15,7 +15,7 @@ export type SiteRule = (typeof SITE_RULES)[number]['rule'];
 
 /**
  * Returns the rules of `route` that apply to a request, in order. The `cors` of a guard is part of the CORS decision of
- * the route that is taken. A preflight skips basic auth, since it has no password, and the rate limit, since its 429
+ * the route that is taken. A preflight gets only the IP lists and CORS: it has no password for basic auth, and its 429
  * would hide the real request's 429 from scripts.
  */
 export function rulesOf(route: Route, isGuard: boolean, isPreflight: boolean): readonly SiteRule[] {

@@ -1,4 +1,4 @@
-// Recognizes a fixed redirect that would send a GET to its own URL, and so would loop. Its route is skipped.
+// Recognizes a fixed redirect that would send a GET or HEAD to its own URL, and so would loop. Its route is skipped.
 
 import { type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
 import { refersTo } from '../../http/url/resolve-reference.ts';
@@ -15,7 +15,10 @@ export type IsSelfRedirect = (requested: Target, method: string, requester: Requ
 /** After one of these, the client's next request differs from this one. */
 const CHANGES_CLIENT = /^(?:set-cookie|clear-site-data)$/i;
 
-/** The Location template of a route that does nothing but redirect; otherwise null. */
+/**
+ * The Location template of a route whose fixed response is a redirect that changes nothing in the client, such as its
+ * cookies; otherwise null.
+ */
 export function plainRedirectOf({ respond, response }: Route): string | null {
   if (respond === undefined || !REDIRECTS.includes(respond.status ?? defaultStatus(respond.headers)))
     return null;

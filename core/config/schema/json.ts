@@ -11,7 +11,7 @@ export function getOwn(value: unknown, key: string): unknown {
   return isJsonObject(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 }
 
-/** Deepest nesting of a document or patch. The schema itself is 6 levels deep. */
+/** Deepest nesting of a document or patch. The schema itself is far less deep. */
 export const DEPTH_MAX = 32;
 
 /** O(size). The recursion stops at DEPTH_MAX. */

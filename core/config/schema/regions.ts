@@ -1,8 +1,8 @@
 // The regions that can be requested for Durable Objects, and where Cloudflare really runs them.
 
 /**
- * The first is the default home region, where the singleton objects are created. Further replicas are placed in this
- * order.
+ * The first is the default home region, where the singleton objects are created. Replicas that no setting and no nearby
+ * region places follow this order.
  */
 export const REGIONS = [
   'enam',

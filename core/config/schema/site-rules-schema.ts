@@ -1,5 +1,5 @@
-// The schema of the rules that a route applies before it calls the cache or a pool: IP lists, rate limits, basic auth,
-// static responses and error pages. core/config/routing/rule-order.ts has the order.
+// The schema of a route's error pages, and of the rules that it applies before it calls the cache or a pool: IP lists,
+// rate limits, basic auth and static responses. core/config/routing/rule-order.ts has the order of the rules.
 import * as z from 'zod';
 import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';

@@ -7,7 +7,7 @@ import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
-/** The rest of IANA's registry, and unregistered methods in common use. */
+/** The methods in IANA's registry that are not idempotent, and unregistered methods in common use. */
 const OTHER_METHODS = new Set('POST PATCH LOCK CONNECT PURGE BAN NOTIFY SUBSCRIBE UNSUBSCRIBE'.split(' '));
 
 /** Path parameters, brace lists and regular expressions, as other routers have them. */

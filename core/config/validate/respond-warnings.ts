@@ -7,7 +7,10 @@ import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 import { warnAboutWildcard } from './name-warnings.ts';
 
-/** The statuses that the edge itself may respond with once a request has a route. */
+/**
+ * The statuses that the edge itself may respond with once a request has a route, besides those of a body limit (413)
+ * and of `rateLimit.status`.
+ */
 const EDGE_STATUSES = [401, 403, 429, 500, 502, 503, 504];
 /** Without `${name}` and `{{name}}`, which belong to scripts and client-side templates. */
 const IN_BRACES = /(?<![${])\{[a-z][\w.-]{0,64}\}/gi;

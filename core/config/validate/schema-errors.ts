@@ -1,5 +1,5 @@
-// Turns zod validation issues into field paths with plain messages, for the configuration and for the request bodies of
-// the admin API. Messages that a schema defines itself are kept.
+// Turns zod validation issues into field paths with plain messages, for the configuration and for the request bodies
+// and queries of the admin API. Messages that a schema defines itself are kept.
 import type { z } from 'zod';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';

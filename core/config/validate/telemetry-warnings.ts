@@ -1,4 +1,5 @@
-// Warns about access log and alert settings that select nothing.
+// Warns about access log and alert settings that select nothing, and about webhooks that cannot work or are listed
+// twice.
 
 import { formatOf, isRetiredTeamsUrl } from '../../alert-formats.ts';
 import { definitionOf, EVENT_TYPES, isEventType, problemResolvedBy } from '../../events/event.ts';

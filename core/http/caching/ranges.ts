@@ -12,7 +12,7 @@ export type RequestedRanges =
   | { readonly type: 'ignored' }
   /** RFC 9110 §15.5.17: no range overlaps the representation. */
   | { readonly type: 'unsatisfiable' }
-  /** In the order of the request; at least one. */
+  /** In the order of the request, without unsatisfiable ones; at least one. */
   | { readonly type: 'ranges'; readonly ranges: readonly ByteRange[] };
 
 /**

@@ -24,7 +24,7 @@ export type ForwardToOrigin =
 /** RFC 9110 §7.6.3: the protocol version of the message received, and our name. */
 const VIA = '1.1 roundel';
 
-/** Only the edge itself writes these. */
+/** These are never taken from the client. */
 const EDGE_ONLY_FIELDS = new Set([
   'host',
   'cdn-loop',

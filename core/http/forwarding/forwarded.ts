@@ -75,7 +75,7 @@ const LINK_HINTS = new Set([
 /** These harm only other clients, so a route without caching passes them on from anybody. */
 const isHarmlessUncached = (name: string): boolean => METHOD_OVERRIDES.has(name) || LINK_HINTS.has(name);
 
-/** True for headers that are passed on only if the sender is trusted. `name` in lower case. */
+/** True for headers that a client could forge, which `forwardedFields` filters or rebuilds. `name` in lower case. */
 export function isClaim(name: string): boolean {
   const read = asOriginReads(name);
   return CLAIMS.has(read) || isHarmlessUncached(read) || read.startsWith('x-forwarded-');

@@ -42,7 +42,7 @@ export function filterQuery(target: Target, { removeQuery }: RequestFilters): Ta
   return { ...target, query, pathAndQuery, canonicalUrl: `${target.scheme}://${target.host}${pathAndQuery}` };
 }
 
-/** Bounds what a client can put into an explanation. */
+/** Bounds what a client can put into the `explain` output. */
 const [NAMES_MAX, NAME_LENGTH_MAX] = [32, 128];
 
 /** The names of what the filters remove, for `explain`. Undefined if there are no filters. */

@@ -32,7 +32,10 @@ const MAY_DIFFER = /[%;\u0080-\uffff]|\/\/|\.[a-z\d]{3,5}\//i;
 const READINGS_MAX = 64;
 const CHARACTERS_MAX = 131_072;
 
-/** Returns the distinct readings, with escapes in upper case, or null if there are too many to check. */
+/**
+ * Returns the distinct readings, with escapes in upper case, or null if there are too many to check; a request with
+ * such a path is then refused.
+ */
 export function pathReadings(path: string): readonly string[] | null {
   if (!MAY_DIFFER.test(path)) return [path];
   const literal = upperEscapes(path);

@@ -4,7 +4,10 @@ import { parseTarget, type Target } from './target.ts';
 
 type Base = Pick<Target, 'scheme' | 'host' | 'path' | 'query'>;
 
-/** Absolute URL without fragment and dot segments. Null if the reference has another scheme. O(n). */
+/**
+ * Absolute URL without fragment and dot segments. Null if the reference has another scheme, or a scheme without "//".
+ * O(n).
+ */
 export function resolveReference(base: Base, reference: string): string | null {
   const hash = reference.indexOf('#');
   const text = hash === -1 ? reference : reference.slice(0, hash);

@@ -12,8 +12,8 @@ export function authenticatesConnection(fields: Fields): boolean {
 }
 
 /**
- * Only a GET without a body. It can be sent again if the backend closes the connection at that moment, and unlike with
- * HEAD, no backend sends a body that is not expected.
+ * Only a GET without a body, an upgrade or connection authentication. It can be sent again if the backend closes the
+ * connection at that moment, and unlike with HEAD, no backend sends a body that is not expected.
  */
 export function mayShareConnection(method: string, fields: Fields, hasBody: boolean): boolean {
   if (method !== 'GET' || hasBody) return false;

@@ -15,7 +15,7 @@ import {
 } from './response-head.ts';
 
 export type ResponsePart =
-  /** The final head. Interim responses (1xx) are skipped. */
+  /** The final head. Interim responses (1xx other than 101) are skipped. */
   | { readonly type: 'head'; readonly head: ResponseHead; readonly hasBody: boolean }
   /** Part of the body; never empty. */
   | { readonly type: 'bytes'; readonly bytes: Uint8Array }

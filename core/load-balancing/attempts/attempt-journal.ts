@@ -39,8 +39,8 @@ export interface AttemptRecord {
   readonly startedAt: number;
   readonly endedAt: number;
   /**
-   * `given-up`: cancelled because another attempt got a response, or the upload was too large. `refused`: the backend
-   * was busy.
+   * `given-up`: cancelled because another attempt got a response, the client left, or the upload was too large.
+   * `refused`: the backend was busy.
    */
   readonly outcome:
     | 'answered'

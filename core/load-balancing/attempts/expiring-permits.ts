@@ -15,7 +15,10 @@ export class ExpiringPermits {
   /** Ordered by expiry. */
   readonly #batches: Batch[] = [];
 
-  /** Returns a function that releases the permit. Repeated calls do nothing, and neither does one after `ttlMs`. */
+  /**
+   * Returns a function that releases the permit. Repeated calls do nothing, and neither does one after the permit has
+   * expired.
+   */
   acquire(nowMs: number, ttlMs: number): () => void {
     let batch = this.#batches.at(-1);
     if (batch === undefined || batch.endsAt < nowMs + ttlMs) {

@@ -24,7 +24,7 @@ export class HedgeDelay {
     latency.record(ms, nowMs);
   }
 
-  /** ms; null while there are too few measurements. O(1), every 250 ms O(backends). */
+  /** ms; null while there are too few measurements to time a hedge. O(1), every 250 ms O(backends). */
   delayMs(nowMs: number): number | null {
     if (nowMs - this.#computedAt >= RECOMPUTE_INTERVAL_MS) {
       this.#computedAt = nowMs;

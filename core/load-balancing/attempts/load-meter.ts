@@ -19,8 +19,8 @@ export class LoadMeter {
   #failedAt = 0;
 
   /**
-   * Records an attempt that ended now, `elapsedMs` before its response headers. The latency rises at once and falls
-   * slowly, by e in 10 s: a peak is significant, one fast response is not. A failure never lowers it. O(1).
+   * Records an attempt that took `elapsedMs` until its response headers or its failure. The latency rises at once and
+   * falls slowly, by e in 10 s: a peak is significant, one fast response is not. A failure never lowers it. O(1).
    */
   record(elapsedMs: number, isFailure: boolean, nowMs: number): void {
     const sampleMs = Math.max(elapsedMs, LATENCY_MS_MIN);

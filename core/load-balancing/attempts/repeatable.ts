@@ -1,5 +1,6 @@
-// Decides whether a request may be retried or hedged. A request that seems to have failed may have been carried out, so
-// only requests that do no harm twice are repeated (RFC 9110 §9.2.2), and only if they can be sent again unchanged.
+// Decides whether a request that a backend may have received can be retried or hedged. A request that seems to have
+// failed may have been carried out, so only requests that do no harm twice are repeated (RFC 9110 §9.2.2), and only if
+// they can be sent again unchanged.
 import { type Fields, fieldValue } from '../../http/fields.ts';
 import { isIdempotent } from '../../http/methods.ts';
 

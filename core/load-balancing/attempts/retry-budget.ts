@@ -1,6 +1,6 @@
-// Limits the retries and hedges of all requests to a pool together. When many requests fail at once, repeating them
-// multiplies the load on the backends that still work and prolongs the outage; a limit for each request does not
-// prevent this. After the retry budgets of Finagle and Envoy.
+// Limits the retries and hedges of all of an isolate's requests to a pool together. When many requests fail at once,
+// repeating them multiplies the load on the backends that still work and prolongs the outage; a limit for each request
+// does not prevent this. After the retry budgets of Finagle and Envoy.
 import { SlidingWindowCounter } from './sliding-window-counter.ts';
 
 export interface RetryBudgetParameters {

@@ -45,7 +45,7 @@ interface BackendStats {
   /** Counts of the current interval. */
   requests: number;
   failures: number;
-  /** How often it was ejected, minus one for each interval since the last ejection. */
+  /** How often it was ejected, minus one for each interval since the last ejection ended. */
   ejections: number;
   ejectedAt: number;
   /** Epoch ms; 0 = never ejected. */

@@ -1,6 +1,7 @@
 // Tracks the backends that accept no connections, as this isolate sees them. After the first failed connection the
 // backend is suspected, and skipped until a connect probe has finished. If that fails, the backend is ejected
-// (outlier-detector.ts) and probed every second. If it succeeds, nothing happens, and failures count as usual.
+// (outlier-detector.ts) and probed every second. Both need another backend or a fallback pool. If the probe succeeds,
+// nothing happens, and failures count as usual.
 import { keepOnly } from '../keep-only.ts';
 import type { Detection, OutlierDetector } from './outlier-detector.ts';
 

@@ -97,7 +97,7 @@ export interface HeldAffinity {
 /**
  * Returns whether the response from backend `served` sets a new cookie. A valid cookie is renewed in the second half of
  * its TTL, unless its backend is draining and is meant to lose clients. If another backend responded, the client moves
- * there permanently only if its own backend has stopped taking clients, or with `sticky`. O(1).
+ * there permanently only if its own backend is disabled or has weight 0, or with `sticky`. O(1).
  */
 export function isCookieDue(
   held: HeldAffinity | null,

@@ -16,7 +16,10 @@ import { type TierState, tierStates, tiersInOrder } from './tiers.ts';
 export interface Candidate {
   /** Index into `backends`. */
   readonly backend: number;
-  /** 1 = the strategy's first choice; null if the strategy leaves the backend out (weight 0). */
+  /**
+   * 1 = the strategy's first choice; null if the strategy leaves the backend out (weight 0), or a real selection did
+   * not reach it.
+   */
   readonly order: number | null;
   /** The strategy's own measure of the backend for this key, or null. */
   readonly score: number | null;

@@ -55,7 +55,7 @@ export type Selection =
       readonly limit: LimitSkipReason;
     };
 
-/** Counts the backends that may be healthy, and those that are. O(n). */
+/** Counts the active backends with a weight, and those of them that are neither unhealthy nor ejected. O(n). */
 export function healthyShare(input: SelectionInput): {
   readonly healthy: number;
   readonly eligible: number;

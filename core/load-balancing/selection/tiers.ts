@@ -37,7 +37,7 @@ export function tierLoads(healthyRatios: readonly number[], overprovisioning: nu
 export function tierStates(input: SelectionInput, layers: SelectionLayers): TierState[] {
   const { tiers, overprovisioning } = layers;
   const ratios = tiers.map((tier) => healthyRatio(input, tier));
-  // A tier without usable backends must not be first.
+  // If no tier is healthy, the first one with an active backend gets everything.
   const loads = tierLoads(
     ratios.map((ratio) => ratio ?? 0),
     overprovisioning,

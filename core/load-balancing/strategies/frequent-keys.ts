@@ -42,7 +42,7 @@ export class FrequentKeys {
     return added;
   }
 
-  /** Undoes the latest `add`. */
+  /** Undoes the count of the latest `add`. */
   remove(key: string): void {
     const known = this.#known.get(key);
     if (known === undefined) return;

@@ -6,7 +6,7 @@ import { Table, type Value } from '../values.ts';
 import { type Args, badArgument, type Library, stringAt } from './arguments.ts';
 import { floatBytes, floatIn, integerBytes, integerIn } from './binary.ts';
 
-/** Tables below this depth are written as nil, which also ends cycles. */
+/** Tables nested deeper than this are written as nil, which also ends cycles. */
 const DEPTH_MAX = 16;
 
 const byte = String.fromCharCode;

@@ -47,7 +47,9 @@ export function format(args: Args): Args {
   }
 }
 
-/** The most usual conversions, which need no parsing. Null for all others. */
+/**
+ * Handles the most usual conversions, which need no parsing. Returns null for all others, which the caller then parses.
+ */
 function plainConversion(letter: string, value: Value): string | null {
   if (letter === 'd' && Number.isSafeInteger(value)) return String(value);
   return letter === 's' && typeof value === 'string' && value.length < 100 ? untilNul(value) : null;

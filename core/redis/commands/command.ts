@@ -26,7 +26,7 @@ export interface Command {
 }
 
 const COMMAND_STEPS = 60;
-/** The part of that which is the cost of running a generator. */
+/** The part of `COMMAND_STEPS` that is the cost of running a generator. */
 const GENERATOR_STEPS = 30;
 /** The extra cost of a command that throws. */
 export const FAILURE_STEPS = 800;
@@ -60,7 +60,7 @@ export const needing = (need: Need, command: Command): Command => ({ ...command,
 
 const first = (args: readonly string[]) => args.slice(0, 1);
 
-/** A command whose first argument is its only key. `more`: how many arguments follow it. */
+/** A command whose first argument is its only key. Between `more` and `moreMax` arguments follow it. */
 export const onKey = (more: number, run: Run, moreMax = more): Command => ({
   argumentsMin: 1 + more,
   argumentsMax: 1 + moreMax,
@@ -76,7 +76,7 @@ export const onKeys = (run: Run, argumentsMin = 1): Command => ({
   run,
 });
 
-/** A command on two keys. `more`: how many arguments follow them. */
+/** A command on two keys. Between `more` and `moreMax` arguments follow them. */
 export const onTwoKeys = (more: number, run: Run, moreMax = more): Command => ({
   argumentsMin: 2 + more,
   argumentsMax: 2 + moreMax,

@@ -34,7 +34,10 @@ const EXPONENT_MAX = 308;
 /** What `decimalSum` costs. */
 export const decimalSumSteps = (a: string, b: string): number => 400 + 2 * (a.length + b.length);
 
-/** Returns the exact sum of two decimal numbers, to 17 decimal places, or null if either text is not a number. */
+/**
+ * Returns the exact sum of two decimal numbers, to 17 decimal places, or null if either text is not a number or its
+ * exponent is beyond `EXPONENT_MAX`.
+ */
 export function decimalSum(a: string, b: string): string | null {
   const [left, right] = [scaled(a), scaled(b)];
   if (left === null || right === null) return null;

@@ -8,7 +8,7 @@ const REPEATED_MAX = 1_000_000;
 
 const CHOICE_STEPS = 4;
 
-/** A positive `count` chooses distinct members; a negative one allows repeats. Reorders `members`. */
+/** A positive `count` chooses distinct members; a negative one allows repeats. Overwrites elements of `members`. */
 export function* chooseRandom(
   work: WorkMeter,
   members: string[],

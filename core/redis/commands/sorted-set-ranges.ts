@@ -60,7 +60,10 @@ function lexBounds(from: string, to: string): Bounds {
   return [([member]) => isBehind(member, from), ([member]) => isBefore(member, to)];
 }
 
-/** Throws for invalid bounds before the key is read, as Redis does. O(log members) once the set is sorted. */
+/**
+ * Throws for invalid bounds before the key is read, as Redis does. O(log members) once the set is sorted, but
+ * O(members) for a lexicographic range if the scores differ.
+ */
 function* select(
   space: Keyspace,
   key: string,
@@ -116,7 +119,10 @@ function* membersInRange(space: Keyspace, key: string, range: Range): Sliced<Sco
 interface Options {
   readonly by?: By;
   readonly isReversed?: boolean;
-  /** True for ZRANGE, which takes as options (REV, BYSCORE, BYLEX) what the other commands have in their names. */
+  /**
+   * True for ZRANGE and ZRANGESTORE, which take as options (REV, BYSCORE, BYLEX) what the other commands have in their
+   * names.
+   */
   readonly isGeneral?: boolean;
   readonly isStored?: boolean;
 }

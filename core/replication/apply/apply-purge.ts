@@ -31,7 +31,8 @@ type Purge = Extract<Command, { type: 'purge' }>;
 const REQUEST_IDS_MAX = 32;
 
 /**
- * Whether the purge writes a stamp. Its repetition is then recognised by the stamp's row, without a row of its own.
+ * Whether the command writes a purge stamp. A repeated purge is then recognised by the stamp's row, without a row of
+ * its own.
  */
 export function leavesStamp(command: Command): boolean {
   if (command.type === 'take')

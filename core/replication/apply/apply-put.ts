@@ -14,7 +14,7 @@ import type { Row, RowHead } from '../state/store.ts';
 import { isAbsentSince } from './absence.ts';
 import { isKept, liveRow, storeRow } from './rows.ts';
 
-/** Stores the value unless its condition fails or key-value data would outgrow the shard. */
+/** Stores the value unless its condition fails or the non-evictable data would exceed its limit. */
 export function applyPut(
   step: Step,
   point: ApplyPoint,

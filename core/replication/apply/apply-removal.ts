@@ -1,5 +1,5 @@
-// Applies everything that removes rows: deletes, expiry, eviction, and the removal of purged rows. Each leaves a
-// tombstone that rejects cache fills which began earlier, so that a slow origin fetch never restores old data.
+// Applies deletes, expiry, eviction, and the removal of purged rows. A tombstone (or the fill floor) then rejects cache
+// fills of older data, so that a slow origin fetch never restores it.
 
 import { isKvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';

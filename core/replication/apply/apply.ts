@@ -69,7 +69,10 @@ function applyEntry(step: Step, entry: LogEntry): CommandResult[] {
   return results;
 }
 
-/** If a request id comes a second time, nothing is done and the first result is returned. */
+/**
+ * If a request id comes again within the deduplication window, nothing is done and the first result is returned
+ * (`request-mismatch` if the command differs).
+ */
 function applyItem(step: Step, point: ApplyPoint, item: LogItem): CommandResult {
   const { state, store } = step;
   const { overlay } = state;

@@ -1,5 +1,5 @@
-// Stores and removes a replica's rows (key-value entries and cached responses) and tombstones. Every applied command
-// goes through here, so that size totals, the next expiry and the state hash stay in step with the rows.
+// Stores and removes a replica's rows (key-value entries and cached responses) and tombstones. Applied commands change
+// rows through here, so that size totals, the next expiry and the state hash stay in step with the rows.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { INLINE_BYTES_MAX, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { mixHash } from '../state/digest.ts';

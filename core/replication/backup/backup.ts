@@ -59,7 +59,7 @@ export function handlePrepare(step: Step, from: number, prepare: Prepare): void 
   }
 }
 
-/** Applies what is known to be committed and verified here, unless a snapshot is being read out. */
+/** Applies what is known to be committed and verified here, unless a snapshot is being read out or installed. */
 export function applyDeferredCommit(step: Step): void {
   const { state } = step;
   if (step.switchedOver || !mayApply(state) || state.heldCommit <= state.head.commit) return;

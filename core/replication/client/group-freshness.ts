@@ -1,6 +1,6 @@
-// Tracks how fresh this isolate knows each replica group's state to be, and until when that holds. Every reply of a
-// group carries this information. With it an isolate can check an old cached copy, or one that another isolate stored,
-// without comparing clocks.
+// Tracks how fresh this isolate knows each replica group's state to be, and until when that holds. A group's replies to
+// reads and fills carry this information. With it an isolate can check an old cached copy, or one that another isolate
+// stored, without comparing clocks.
 //
 // A copy that was read at position k of the group's log reflects all that was committed up to k. If a later reply shows
 // that nothing after k affects the copy, then the copy is as fresh as that reply, and may be used for as long.

@@ -50,7 +50,9 @@ export class KnownChanges {
     if (changes.length > 0) this.#trim();
   }
 
-  /** Whether no change in the range affects a copy that was read at `appliedT`. O(marks). */
+  /**
+   * Whether no change affects a copy that was read at `appliedT`. False also if it was read before the range. O(marks).
+   */
   isUnaffected(appliedT: number, marks: readonly number[]): boolean {
     return appliedT >= this.#fromT && marks.every((mark) => (this.#changedAt.get(mark) ?? 0) <= appliedT);
   }

@@ -81,9 +81,10 @@ export function appendQueued(step: Step, primary: PrimaryState): void {
 }
 
 /**
- * The first entry is sent at once, whatever it holds. While one is in flight, the next starts only with at least as
- * many commands. Otherwise the first client that comes back would get an entry of its own, then the next one, and there
- * would be many small entries, each of which costs every replica a transaction.
+ * The first entry is sent at once, unless it would only store responses that nobody reads (`waitsForMore`). While one
+ * is in flight, the next starts only if it is full or has at least as many commands. Otherwise the first client that
+ * comes back would get an entry of its own, then the next one, and there would be many small entries, each of which
+ * costs every replica a transaction.
  */
 function mayStartEntry(step: Step, primary: PrimaryState): boolean {
   const { state } = step;
@@ -253,7 +254,7 @@ function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: numbe
 
 /**
  * Returns what the edge needs to cache the response that it has just stored. Undefined unless this item is a fill that
- * was stored, and that no other item of the entry has changed.
+ * was stored and is still in place, and the entry has invalidated no cached copy.
  */
 function copyTerms({ state, store }: Step, command: Command, item: number): CacheValidity | undefined {
   const { appliedT, changedT } = state.head;

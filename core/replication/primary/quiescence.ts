@@ -1,8 +1,8 @@
 // Quiescence: a group without requests stops its heartbeats, so that its objects can hibernate. The primary has every
 // replica confirm that it has applied and persisted everything; then no replica holds a timer or sends anything, and
-// only one with something to free holds an alarm. Any event wakes a replica: its failure detector restarts, and a woken
-// backup probes the primary. If the others do not agree to quiesce (they are down, or this replica is partitioned), a
-// replica quiesces alone after a while and rechecks by alarm, at growing intervals.
+// only one with something to free holds an alarm. A request or an alarm wakes a replica: its failure detector restarts,
+// and a woken backup probes the primary. If the others do not agree to quiesce (they are down, or this replica is
+// partitioned), a replica quiesces alone after a while and rechecks by alarm, at growing intervals.
 
 import type { MessageBody } from '../state/messages.ts';
 import { readNextExpiry } from '../state/overlay.ts';

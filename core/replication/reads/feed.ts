@@ -92,7 +92,8 @@ type Mention =
   | { readonly type: 'purge'; readonly scope: string; readonly item: number };
 
 /**
- * Called between steps. Returns null if this replica cannot continue yet. O(budget + rows in memory + one log entry).
+ * Called between steps. Returns null if this replica cannot continue yet, because it lags behind the cursor or is
+ * installing a snapshot. O(budget + rows in memory + one log entry).
  */
 export function feedPage(
   state: ReplicaState,

@@ -32,7 +32,10 @@ export class HeldLookups {
   readonly #fetches = new Map<string, Fetch>();
   #count = 0;
 
-  /** Returns false if a limit is reached. Call `releaseDue` next. */
+  /**
+   * Holds the lookup; call `releaseDue` next. Returns false if a limit is reached: it is then not held, and `notify` is
+   * never called.
+   */
   hold(key: string, token: FillToken, notify: Notify, nowMs: number): boolean {
     const id = `${fetchIdOf(token)} ${key}`;
     const known = this.#fetches.get(id);

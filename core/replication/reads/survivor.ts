@@ -1,7 +1,7 @@
 // Serves reads of consistency level `any` at a replica that cannot learn what is committed, such as the survivor of a
-// lost majority whose data an operator rescues. Its stored commit index may be a hundred ops behind its log, so
-// acknowledged writes can lie in the part that it has not applied. Once the majority is lost, reads use a temporary
-// copy of the state with that part applied.
+// lost majority whose data an operator rescues. Its stored commit index may be many ops behind its log, so acknowledged
+// writes can lie in the part that it has not applied. Once the majority is lost, reads use a temporary copy of the
+// state with that part applied.
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { applyCommitted } from '../apply/apply.ts';

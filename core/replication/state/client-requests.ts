@@ -297,7 +297,10 @@ export type NotReady =
   | 'chunks-missing'
   /** A transaction across shards has an intent on the key. Nothing was done. */
   | 'locked'
-  /** The group has given the key up, or is about to. Nothing was done: the caller needs a newer shard map. */
+  /**
+   * The group has given the key up, is about to, or is not open yet; or its writes are paused for an export. Nothing
+   * was done: the caller retries with a newer shard map, or after a pause.
+   */
   | 'moved';
 
 export type RefusedReply = Extract<

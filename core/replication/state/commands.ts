@@ -243,7 +243,7 @@ interface Written {
   readonly generation?: number;
 }
 
-/** The result of applying a command. It is stored, and is returned for every repetition of the request id. */
+/** The result of applying a command. If the command has a request id, a repetition gets the same result. */
 export type CommandResult =
   | ({ readonly type: 'stored'; readonly created: boolean; readonly etag: string } & Written)
   | { readonly type: 'deleted'; readonly existed: boolean }

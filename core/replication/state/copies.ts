@@ -1,7 +1,7 @@
-// The replica's side of invalidating copies, the entries that edges have cached from this shard. Each reply carries
-// `changedT`, the log timestamp ("logged time") of the newest op that may have invalidated a copy. So a single reply
-// can revalidate all copies that an edge has of the group (group-freshness.ts). Positions are given as logged time,
-// which always grows, whereas a storage that was rolled back repeats op numbers.
+// The replica's side of invalidating copies, the entries that edges have cached from this shard. Each reply to a read
+// carries `changedT`, the log timestamp ("logged time") of the newest op that may have invalidated a copy. So a single
+// reply can revalidate all copies that an edge has of the group (group-freshness.ts). Positions are given as logged
+// time, which always grows, whereas a storage that was rolled back repeats op numbers.
 //
 // A replica also remembers what its recent changes affected (change-marks.ts), and lists those that the edge has not
 // seen, so that other copies stay valid. The list is only in memory. Where it does not reach back far enough, all

@@ -20,7 +20,7 @@ export interface ReplicaLimits {
   readonly changesMax: number;
   /** Most stamps of purges. A purge beyond it must be tried again later. */
   readonly invalidationsMax: number;
-  /** Most commands that are not applied yet; also most reads that wait for a recovering primary. */
+  /** Most commands that are not applied yet; also most reads in each wait queue. */
   readonly queueMax: number;
   readonly queueBytesMax: number;
   /** Most bytes of one log item: an inline body (at most 256 KiB) with its meta, tags and key. */
@@ -44,7 +44,7 @@ export interface ReplicaLimits {
    * Replicated. How long a stored response stays fresh after its fill, by its meta; null = as long as it is stored.
    */
   readonly freshMsOf: (meta: string) => number | null;
-  /** How long a read waits for a recovering primary. */
+  /** How long a read waits at the primary for a confirm round, for example while it recovers. */
   readonly readWaitMs: number;
   /** How long a session read waits at a backup. The commit index must have time to arrive (`followMs`). */
   readonly sessionWaitMs: number;

@@ -4,7 +4,7 @@ import type { Command } from './commands.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export interface LogItem {
-  /** '' for commands of the primary itself: these are never deduplicated. */
+  /** '' if the item is not deduplicated, as for commands of the primary itself, of transactions and of handovers. */
   readonly reqId: string;
   /** `commandDigest` of the command. The primary that logs it computes it once. */
   readonly digest: string;

@@ -105,7 +105,10 @@ export function readLog(
   return entries;
 }
 
-/** Removes applied entries from memory. Only at the end of a step, since the store shows them from then on. */
+/**
+ * Removes applied entries from memory, except the newest few. Only at the end of a step, since the store shows them
+ * from then on.
+ */
 export function trimTail(state: ReplicaState): void {
   const { tail } = state.log;
   let bytes = 0;

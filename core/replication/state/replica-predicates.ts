@@ -6,14 +6,17 @@ import type { PrimaryState } from './primary-state.ts';
 import { quorumOf } from './quorum.ts';
 import type { ReplicaState } from './replica-state.ts';
 
-/** Whether this is a primary that has committed its log's end at boot. Only then may it serve clients. */
+/**
+ * Whether this is a primary that has committed its log's end at boot, or the op that began its view. Only then does it
+ * log commands, grant leases or confirm reads.
+ */
 export function isNormal(state: ReplicaState): boolean {
   return state.primary !== null && state.head.commit >= state.primary.recoverTo;
 }
 
 /**
- * Whether so many replicas wait for readmission, as far as this one knows, that the others are no majority.
- * O(replicas).
+ * Whether so many replicas wait for readmission, as far as this one knows, that the others are no majority. Also true
+ * for a frozen replica. O(replicas).
  */
 export function isMajorityLost(state: ReplicaState): boolean {
   if (state.maintenance.isFrozen) return true;

@@ -108,7 +108,7 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 export interface FailureDetector {
   /** When the last evidence arrived that the primary works. It is reset by a wake, a boot and a promise of a view. */
   evidenceAt: number;
-  /** When another replica or a caller failed to reach the primary, or it fell silent. A successful probe clears it. */
+  /** When another replica or a caller first reported that it cannot reach the primary. A successful probe clears it. */
   suspectedAt: number | null;
   /** The primary itself reported that it does not, or cannot, lead. */
   isRefuted: boolean;

@@ -24,7 +24,7 @@ export interface Overdue {
 
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 600_000;
-/** The most items of each kind handled at one alarm. */
+/** The most intents, and the most outcomes with unfinished parts, that are handled at one alarm. */
 const OVERDUE_MAX = 256;
 
 /** null if there is nothing to do here. O(records). */

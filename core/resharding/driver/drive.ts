@@ -1,6 +1,7 @@
-// One turn (iteration) of the resize driver, which also runs restores and shard resets. It reads the current job from
-// the Directory, the singleton object that stores the shard map, and does the next piece of work: copying key-value
-// entries, moving cache slots or, without a job, wiping retired groups. It is a generator that yields its I/O.
+// One turn (iteration) of the resize driver, which also runs the restores that replace all data and the shard resets
+// that keep a survivor's data. It reads the current job from the Directory, the singleton object that stores the shard
+// map, and does the next piece of work: copying key-value entries, moving cache slots or, without a job, wiping retired
+// groups. It is a generator that yields its I/O.
 
 import { RESHARDING_PROTOCOL } from '../../replication/state/messages.ts';
 import { moveCache } from '../cache/move-cache.ts';

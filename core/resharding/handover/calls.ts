@@ -37,7 +37,10 @@ export type HandoverCall =
 
 export type HandoverSteps<Result> = Steps<Result, HandoverCall>;
 
-/** Sends the request to the primary, and retries until `withinMs` have passed. */
+/**
+ * Sends the request to the primary, and retries until `withinMs` have passed. With `member`, it goes once to that
+ * replica instead.
+ */
 export function* callPrimary<Request extends PrimaryRequest>(
   group: ShardGroup,
   request: Request,

@@ -1,7 +1,7 @@
 // The record of a resharding job (resize, restore or shard reset) that the Directory stores beside the shard map, and
-// the requests by which the resize driver advances it. A job has a key-value part (`pairs`), which copies entries to
-// new replica groups, and a cache part, which only reassigns hash slots. The record holds decisions only: the progress
-// of the copy is in the logs of the new groups.
+// the requests by which the resize driver advances it. A job has one or both of two parts: the key-value part (`pairs`)
+// fills new replica groups with entries, and the cache part only reassigns hash slots. The record holds decisions only:
+// the progress of the copy is in the logs of the new groups.
 import type { DiskSpace } from '../../api/shard-job.ts';
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
 import type { LoggedPurge } from '../../purging/rollback-detector.ts';
@@ -18,7 +18,7 @@ export interface KeyValuePart {
    */
   readonly phase: 'copying' | 'sealing' | 'published' | 'done';
   readonly sources: readonly ShardGroup[];
-  /** The new groups, numbered as they will be in the map. Until then only the driver knows their names. */
+  /** The new groups, numbered as they will be in the map once they are published. */
   readonly targets: readonly ShardGroup[];
   /** The map's `slots` once the targets are in it. */
   readonly slots: readonly number[];
@@ -166,7 +166,9 @@ export function activePart({ pairs, cache }: ReshardingJob): 'pairs' | 'cache' |
   return hasKeyValueWork && pairs.sources.every(({ holds }) => holds === 'pairs') ? 'pairs' : 'cache';
 }
 
-/** False once the new groups have been given entries or slots that the old ones cannot take back. */
+/**
+ * False for a shard reset, and once the new groups have been given entries or slots that the old ones cannot take back.
+ */
 export function canCancel({ kind, pairs, cache }: ReshardingJob): boolean {
   // Survivors that are frozen never serve again.
   if (kind === 'rebirth' || cache?.phase === 'moving') return false;

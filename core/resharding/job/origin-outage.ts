@@ -9,7 +9,10 @@ type HealthStatuses = Readonly<
 /** A longer outage counts as the normal state, because it would block a job forever. */
 const OUTAGE_MS_MAX = 3_600_000;
 
-/** True if a pool has been in panic, or without a healthy backend, for less than an hour. */
+/**
+ * True if a pool is in panic or without a healthy backend, and one of its unhealthy backends went down within the last
+ * hour.
+ */
 export function hasPoolOutage({ pools }: Config, statuses: HealthStatuses, nowMs: number): boolean {
   return Object.entries(pools).some(([name, { backends, panic }]) => {
     const active = backends.filter(({ state }) => state === 'active');

@@ -1,6 +1,6 @@
-// Determines which shard layout a configuration change requests. Only the changed fields count, never the whole
-// document: that may differ from the actual shards after growth, a rollback or an upgrade, and must not undo or start
-// anything by staying as it is.
+// Determines which shard layout a configuration change requests. Only fields that changed, or that a merge patch names,
+// count, never the whole document: that may differ from the actual shards after growth, a rollback or an upgrade, and
+// must not undo or start anything by staying as it is.
 import type { ConfigEdit } from '../../config/edit.ts';
 import type { FieldError } from '../../config/schema/field-error.ts';
 import { getOwn, jsonEquals } from '../../config/schema/json.ts';

@@ -1,4 +1,4 @@
-// The Cache view: cache outcomes, hit ratios by route, and purging.
+// The Cache view: cache outcomes, the most requested URLs and tags, hit ratios by route, and purging.
 import { useMemo, useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { shards, stats } from '../../api/feeds.ts';

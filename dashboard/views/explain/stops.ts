@@ -76,7 +76,7 @@ function reasonOf({ decision, reason }: Explained['cache'], shard: number | null
 
 const PASSED_SHOWN = 2;
 
-/** Backends that come before the chosen one and may not be used. */
+/** The first few backends that come before the chosen one and may not be used. */
 function passedOver(
   candidates: readonly ExplainedCandidate[],
   chosen: string | null,

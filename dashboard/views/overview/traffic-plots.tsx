@@ -15,7 +15,7 @@ import {
   percent,
 } from '../../words/numbers.ts';
 
-/** From this error ratio on, the status reports a problem. */
+/** Above this error ratio, the status reports a problem. */
 const ERROR_LIMIT = 0.05;
 
 export function TrafficPlots() {

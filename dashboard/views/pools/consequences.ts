@@ -35,7 +35,9 @@ export interface Consequence {
   readonly takers: readonly string[];
 }
 
-/** With more backends than this, only their number is shown. */
+/**
+ * Up to this many backends that take over, the first `TAKERS_SHOWN` are named; above it, only their number is shown.
+ */
 const TAKERS_MAX = 8;
 const TAKERS_SHOWN = 4;
 

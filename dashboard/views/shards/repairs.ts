@@ -19,7 +19,7 @@ export function checkResync({ members }: Shard, replicaIndex: number): Repair {
   };
 }
 
-/** A reset is allowed only if a majority of the replicas have lost their storage. */
+/** The dashboard allows a reset only if a majority of the replicas have lost their storage. */
 export function checkReset({ members, refusesWrites }: Shard): Repair {
   if (refusesWrites === 'majority-lost') return { refusal: null };
   const kept = members.filter(({ state }) => state !== 'lost').length;

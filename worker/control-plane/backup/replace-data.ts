@@ -18,7 +18,10 @@ export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.t
 const sendJobRequest = (call: AnyCall, request: JobRequest): Promise<JobView> =>
   callDirectory(call, 'record the restore', (directory) => directory.job(request));
 
-/** Cancels a restore that still waits for its file: its client may be gone, or may have lost this call's response. */
+/**
+ * Begins a replacing restore. It first cancels an earlier one that still waits for its file, whose client may be gone
+ * or may have lost this call's response.
+ */
 export async function beginReplacing(call: AnyCall, leastGeneration: number): Promise<RestoreBegun> {
   const { job: before } = await sendJobRequest(call, { type: 'read' });
   if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {

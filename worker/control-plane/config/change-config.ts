@@ -34,8 +34,8 @@ export const versionResponses: Readonly<Record<number, ResponseDefinition>> = {
 const FILE_DIGEST_FIELD = 'Roundel-Config-File';
 
 /**
- * @param readFrom the version that the sent document names. Newer changes by others are kept, unless the caller's own
- * If-Match allows to replace them.
+ * @param readFrom the version that the sent document names. Without an If-Match header, the change fails with 412
+ * unless that version is still current.
  */
 export async function changeConfig(
   call: Call<ChangeQuery, unknown>,

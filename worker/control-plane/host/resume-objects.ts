@@ -1,4 +1,4 @@
-// Restarts the alarms of all Durable Objects on a self-hosted edge after a full disk, or after the loss of the file
+// Restarts the alarms of the Durable Objects on a self-hosted edge after a full disk, or after the loss of the file
 // that holds the alarms. They drive health probes, alerts, pending purges, resharding and shard maintenance.
 import { homeOf, singleObject } from '../../../core/config/named-objects.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';

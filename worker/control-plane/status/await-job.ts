@@ -1,4 +1,5 @@
-// For endpoints that start a resharding job: waits briefly, so that the response can report the job's end.
+// Waits briefly for the resharding job of a replacing restore or a shard reset, so that the endpoint's response can
+// report the job's end.
 
 import type { ReshardingJob } from '../../../core/resharding/job/job.ts';
 import { JOB_NAMES } from '../../../core/status/job-sentences.ts';

@@ -9,7 +9,10 @@ import { Problem } from '../../api/problem.ts';
 import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { awaitGroupInUse, jobRunningProblem } from './await-job.ts';
 
-/** Returns null if there are no entries to keep. A repeated call joins the job of the first. */
+/**
+ * Returns null if there are no entries to keep; the caller then resets the shard to an empty one. A repeated call joins
+ * the job of the first.
+ */
 export async function resetFromSurvivor(
   call: Call<unknown, unknown>,
   before: ShardGroup,

@@ -21,7 +21,10 @@ interface Runner {
   readonly ended: Promise<{ readonly runner: Runner; readonly attempt: OriginAttempt | null }>;
 }
 
-/** Returns null while too few latencies are known. */
+/**
+ * Returns the configured delay, or else one derived from latencies. Null while too few are known: no hedge is sent
+ * then.
+ */
 export function hedgeDelayMs({ config, state }: RuntimePool, nowMs: number): number | null {
   const { afterMs } = config.hedge;
   return afterMs > 0 ? afterMs : state.hedgeDelay.delayMs(nowMs);

@@ -1,6 +1,6 @@
 // Passive health checking: records each attempt's latency for load-aware strategies, feeds the outlier detector, logs
-// ejections as events, and reports failures to the health monitor. A failure counts at once, a success when the full
-// body has arrived.
+// ejections as events, and reports failures to the health monitor. For the outlier detector, a failure counts at once,
+// a success when the full body has arrived.
 import { fieldValue } from '../../../core/http/fields.ts';
 import {
   type AttemptOutcome,

@@ -8,7 +8,9 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** Returns the reason why the request must not be retried, or null if it may be. */
+/**
+ * Returns the reason why the request must not be sent again once a backend may have received it, or null if it may be.
+ */
 export function notRepeatable(
   { request, method, received }: RequestContext,
   { config }: RuntimePool,

@@ -1,7 +1,7 @@
 // Relays a cacheable body from the origin into memory, and from there to the request's own client and to coalesced
-// requests. It is fetched as fast as the origin sends, even if the client disconnects, because requests at other edges
-// may be waiting for it. A body that exceeds the cache's limit or the memory budget is not stored, and continues at the
-// speed of its fastest reader.
+// requests. It is fetched as fast as the origin sends, even if the client disconnects (except for an event stream),
+// because requests at other edges may be waiting for it. A body that exceeds the cache's limit or the memory budget is
+// not stored, and continues at the speed of its fastest reader.
 import { HEARTBEAT_MS, POLL_MS_MAX, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { BodyEnd, BodySource, BufferOptions, RelayOptions } from './body-source.ts';

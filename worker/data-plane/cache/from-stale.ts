@@ -32,7 +32,8 @@ export interface FromStale {
 type Revalidation = Pick<FromStale, 'keepMs' | 'reason'>;
 
 /**
- * Buffers the body if it is to be stored again and memory is available; otherwise it streams. Null if it is incomplete.
+ * Buffers the body if it is to be stored again and memory is available; otherwise it streams. Returns null if the body
+ * is incomplete, so that the stale response cannot be served.
  */
 export async function openStale(
   { request, edge }: RequestContext,

@@ -1,5 +1,5 @@
-// Purges the cached responses that an unsafe request (POST, PUT, DELETE) has changed at the origin (RFC 9111 §4.4, RFC
-// 9875 §3). The request's own route need not cache: forms and admin pages usually have a route that does not.
+// Purges the cached responses that an unsafe request (such as POST, PUT or DELETE) has changed at the origin (RFC 9111
+// §4.4, RFC 9875 §3). The request's own route need not cache: forms and admin pages usually have a route that does not.
 import { urlsToInvalidate } from '../../../core/cache/purging/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../core/cache/purging/response-tags.ts';
 import { routeTableOf } from '../../../core/config/routing/route-table.ts';

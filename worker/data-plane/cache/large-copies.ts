@@ -47,8 +47,8 @@ export function hitOfCopy(
 }
 
 /**
- * Returns the hit with its body in memory, or unchanged if that is not worthwhile. Returns null if the shard's stream
- * was truncated.
+ * Returns the hit with its body in memory, or unchanged if that is not worthwhile or memory is short. Returns null if
+ * the shard's stream was truncated, which the caller treats as a shard failure.
  */
 export async function withBodyInMemory(
   { edge, snapshot }: RequestContext,

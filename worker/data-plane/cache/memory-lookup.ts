@@ -120,7 +120,7 @@ export function cacheFillInMemory(
 }
 
 /**
- * Returns null if the shard must be queried. Set `mayBeStale` before the request has queried the shard: it then gets a
+ * Returns null if there is no usable copy. Set `mayBeStale` before the request has queried the shard: it then gets a
  * stale copy if another request is revalidating it.
  */
 export function lookUpInMemory(

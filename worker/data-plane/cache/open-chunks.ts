@@ -18,7 +18,10 @@ import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts'
  */
 const failedAt = new WeakMap<ChunkedBody, number>();
 
-/** Returns null if memory is short, if the first chunk is unavailable, or if another one recently was. */
+/**
+ * Returns null if memory is short, if the first chunk is unavailable, or if another one recently was. The caller then
+ * asks the shard for the body itself.
+ */
 export async function openChunks(
   ctx: RequestContext,
   keyed: KeyedLookup,

@@ -1,5 +1,5 @@
 // Converts a shard's reply to a cache lookup into the `CacheResult` that the request handler acts on. A shard failure
-// or an unreadable entry becomes a bypass.
+// or a hit with unreadable metadata becomes a bypass.
 import { discard } from '../../../runtime/discard.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';

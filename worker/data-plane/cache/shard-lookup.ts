@@ -231,8 +231,8 @@ class ShardLookup {
     }
     const { isFirst = false, takenBy } = lookup;
     if (result.type !== 'forward' || result.lease !== null || !this.#mayWait || isFirst) {
-      // This request fetches by itself. The others go on waiting for it, unless it got another variant, or its response
-      // will not be stored.
+      // This request does not wait. If it fetches, the others go on waiting for it, unless it wants another variant, or
+      // its response will not be stored.
       const fetchesForAll = result.type === 'forward' && result.forward !== 'vary-miss' && !isFirst;
       if (this.#mayWait && fetchesForAll) wait.leave();
       else if (this.#mayWait) wait.endFlight();
@@ -260,8 +260,8 @@ class ShardLookup {
   }
 
   /**
-   * True if another request's fetch has shown that the origin is failing, and `stale-if-error` covers this request. A request
-   * that gets the lease without having waited tries the origin itself, so a recovery is noticed at once.
+   * True if another request's fetch has shown that the origin fails or hangs, and `stale-if-error` covers this request.
+   * A request that gets the lease without having waited tries the origin itself, so a recovery is noticed at once.
    */
   #shouldServeStale({ stale, lease }: CacheForward, { failedPool }: Lookup): boolean {
     const ctx = this.#ctx;

@@ -10,7 +10,8 @@ const TURN_SECONDS = 1;
 
 /**
  * Call for the request that would query the shard for its isolate. Returns the stale copy if another isolate has just
- * done so. Otherwise claims the next second for this isolate and returns null.
+ * done so. Otherwise returns null, so that this request queries the shard; if it has a stale copy, it claims the next
+ * second for this isolate.
  */
 export async function staleWhileOtherRevalidates(
   ctx: RequestContext,

@@ -10,7 +10,10 @@ import type { SocketRequest } from './socket-fetch.ts';
 
 const { BYTE_ECHO: echo } = env as { readonly BYTE_ECHO?: Fetcher };
 
-/** Null where there is no such Worker, as on Cloudflare. Rejects as `socketFetch` does. */
+/**
+ * Null where there is no such Worker, as on Cloudflare: the caller then uses socket-websocket.ts. Rejects as
+ * `socketFetch` does.
+ */
 export async function upgradeNatively(
   { request, target, fields, signal, openMs }: OriginRequest,
   { host, ...address }: Pick<SocketRequest, 'isTls' | 'hostname' | 'port' | 'host'>,

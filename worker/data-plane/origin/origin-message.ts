@@ -9,7 +9,10 @@ export interface OriginResponse {
   readonly fields: Fields;
   /** Headers for this request's client alone, which are not in `fields` (echoes.ts). */
   readonly echoes?: Fields;
-  /** The response as the runtime gave it; null if it came over a socket. */
+  /**
+   * The response as the runtime holds it. Null if it came over a socket, except for a WebSocket or headers that are not
+   * UTF-8 (exact-fields.ts).
+   */
   readonly platform: Response | null;
   readonly body: ReadableStream<Uint8Array> | null;
   /** The body as the runtime gave it. One that the edge has made cannot be piped into another of its streams. */

@@ -7,8 +7,8 @@ import { within } from '../../../runtime/waiting.ts';
 const PEEK_MS_MAX = 1_000;
 
 /**
- * Returns null if the body is longer than `bytesMax`, slow or broken, or has an encoding that the runtime cannot
- * decode. Afterwards `response.body` is another stream.
+ * Returns null if the body is longer than `bytesMax`, slow or broken, or has an encoding other than gzip. Afterwards
+ * `response.body` is another stream.
  */
 export async function peekText(response: Response, bytesMax: number): Promise<string | null> {
   const encoding = response.headers.get('content-encoding');

@@ -8,7 +8,10 @@ import type { SocketResponse } from './socket-fetch.ts';
 
 const { ROUNDEL_CONNECTIONS: pools } = env as { readonly ROUNDEL_CONNECTIONS?: { get(id: string): Fetcher } };
 
-/** Null where there is no pool, as on Cloudflare. Rejects as `socketFetch` does. The request may be sent twice. */
+/**
+ * Null where there is no pool, as on Cloudflare: the caller then opens its own connection. Rejects as `socketFetch`
+ * does. The request may be sent twice.
+ */
 export async function pooledFetch(request: PoolRequest, signal: AbortSignal): Promise<SocketResponse | null> {
   if (pools === undefined) return null;
   const { headers, body } = await pools

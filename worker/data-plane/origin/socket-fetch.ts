@@ -1,6 +1,7 @@
-// A small HTTP/1.1 client over a raw socket, for requests to backends that the runtime's fetch cannot send: a Host
-// header that differs from the URL (`hostHeader`), and paths that fetch would encode again. It costs more CPU than
-// fetch. core/ serializes the request and parses the response (request-head.ts, response-reader.ts).
+// A small HTTP/1.1 client over a raw socket, for requests to backends for which the runtime's fetch will not do (see
+// send-to-origin.ts), such as those with a Host header that differs from the URL (`hostHeader`), or a path that fetch
+// would encode again. It costs more CPU than fetch. core/ serializes the request and parses the response
+// (request-head.ts, response-reader.ts).
 import {
   chunkBytes,
   LAST_CHUNK,

@@ -1,5 +1,5 @@
 // The edge's own errors: code, status, and the response as JSON (RFC 9457) or as a small page if the client prefers
-// HTML. Error responses of an origin are passed on unchanged.
+// HTML. Error responses of an origin are not converted to this format.
 
 import type { Config, Route } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';

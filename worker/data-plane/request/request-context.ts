@@ -81,7 +81,10 @@ export class RequestContext {
   affinity: ClientAffinity | null = null;
   /** On a route with `session` consistency: what the client's session has seen. Set when a shard has replied. */
   session: Bookmark | null = null;
-  /** All attempts, in the order in which they ended. Null if there was none, or only one that succeeded. */
+  /**
+   * All attempts, in the order in which they ended. Null if there was none, or if the first got a final response and
+   * the request is not explained.
+   */
   attempts: AttemptRecord[] | null = null;
   #ownFields: Fields;
   #fields: Fields | null = null;
@@ -262,7 +265,10 @@ export interface RequestState {
   route: string;
   pool: string;
   backend: string;
-  /** A word of Cache-Status, such as "hit", "uri-miss" or "bypass"; "none" if the route has no cache. */
+  /**
+   * A word of Cache-Status, such as "hit", "uri-miss" or "bypass"; "none" if the route has no cache or the request
+   * ended before the lookup.
+   */
   cache: string;
   /** True if errors may reveal pools and backends to the client. */
   exposesBackend: boolean;
@@ -276,7 +282,7 @@ export interface RequestState {
   ctx: RequestContext | null;
   /** The stored response that is served, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
-  /** Null on a route without access rules or error pages. */
+  /** Null if no rules apply to the request and the route has no error pages. */
   ruled: ResponseFinalizer | null;
   /** null on a route without `cors`. */
   cors: CorsDecision | null;

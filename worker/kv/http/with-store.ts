@@ -19,7 +19,10 @@ export function withStore(
   });
 }
 
-/** Returns the error response for an operation that had no effect on the key. */
+/**
+ * Returns the problem for an operation that was declined or failed. After `outcome-unknown`, a write may still have
+ * happened.
+ */
 export function refusalOf(outcome: Exclude<KeyOutcome, Done>, { namespace }: KvStore, key: string): Problem {
   if (outcome.type === 'failed') return outcome.problem;
   if (outcome.type === 'absent') {

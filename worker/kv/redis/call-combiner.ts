@@ -27,7 +27,7 @@ export interface CombinerReply {
 }
 
 interface Forwarded {
-  /** Empty if the jobs have not run. */
+  /** Empty if the jobs have not run. The caller then queues them again. */
   readonly outcomes: readonly (JobResult | { readonly thrown: Problem })[];
   readonly isShared?: boolean;
   readonly hasFailed?: boolean;

@@ -51,7 +51,7 @@ export class RedisConnection {
   #isAborted = false;
   readonly #watched = new WatchedKeys();
 
-  /** Commands that are not about keys. */
+  /** The commands that the connection handles itself. All others go to the store. */
   readonly #connectionCommands: Readonly<Record<string, ConnectionCommand>> = {
     HELLO: (args) => this.#hello(args),
     AUTH: (args) => {

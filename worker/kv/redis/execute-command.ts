@@ -77,8 +77,8 @@ function namespaceCommand(name: string): NamespaceCommand | null {
 }
 
 /**
- * Implements KEYS. It retries until all pages of each shard were read at the same log position, so the result is a
- * snapshot per shard.
+ * Implements KEYS. All pages of each shard must be read at the same log position, so the result is a snapshot per
+ * shard. Throws after `LISTINGS_MAX` tries.
  */
 async function keys(store: RedisStore, [pattern = '']: readonly string[]): Promise<string[]> {
   const [prefix, filter] = [prefixOf(pattern), filterOf(store, pattern)];

@@ -14,7 +14,7 @@ import { type Batch, type BatchEnd, type JobWithInputs, runJobs } from './run-jo
 
 const BATCH_JOBS_MAX = 256;
 const BATCH_BYTES_MAX = 256 * 1024;
-/** Jobs on larger values stay in their isolate: the replies might not fit into one call. */
+/** A conflict on larger values does not send the jobs to the combiner: the replies might not fit into one call. */
 const FORWARDED_VALUE_BYTES_MAX = 1024 * 1024;
 const TICK_MS = 250;
 /**

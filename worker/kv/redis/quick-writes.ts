@@ -14,7 +14,10 @@ export function quickReply({ op }: Write, outcome: Done | Declined): Reply {
   return outcome.type === 'done' ? (outcome.sum ?? OK) : null;
 }
 
-/** Returns null if the command must read its key first, or is invalid. */
+/**
+ * Returns null if the command must read its key first, or is invalid. It then takes the general path, which also
+ * reports its errors.
+ */
 export function quickWrite([name = '', key, ...args]: Request): QuickWrite | null {
   if (key === undefined) return null;
   const [value, ...options] = args;

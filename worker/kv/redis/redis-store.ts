@@ -83,7 +83,10 @@ export class RedisStore {
     return this.#transact(requests, true, watched);
   }
 
-  /** Sends writes that need no read first as one batch, in order. Returns null if they cannot be batched. */
+  /**
+   * Sends writes that need no read first as one batch, in order. Returns null if nothing was written, and they must go
+   * one by one.
+   */
   async runQuickWrites(requests: readonly Request[]): Promise<Reply[] | null> {
     const quick = requests.flatMap((request) => this.#quickWriteOf(request) ?? []);
     const keys = quick.map(({ key }) => key);

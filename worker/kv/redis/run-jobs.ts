@@ -19,7 +19,7 @@ import { keyOf } from './redis-errors.ts';
 /** A command gives up after this many conflicts with other writers. */
 const TRIES_MAX = 60;
 const PAUSE_MAX_MS = 40;
-/** After this many conflicts the key is reserved: the shard delays writes that do not read first. */
+/** After this many conflicts the key is reserved: the shard delays unconditional writes of it. */
 const RESERVES_AFTER = 2;
 /** Each key that a script did not declare may cost another read. */
 const LOADS_MAX = 64;

@@ -1,6 +1,7 @@
 // The key-value store's client for one namespace, or one key group in it. HTTP, Redis, the Workers KV binding and the
-// library all reach the shards through it, after checking keys and sizes by their own limits. Failures are thrown as
-// `Problem` errors. It avoids zod, so that Workers that use the library do not load it.
+// library read and write keys through it, after checking keys and sizes by their own limits; imports and restores use
+// load-entries.ts instead. Failures are thrown as `Problem` errors. It avoids zod, so that Workers that use the library
+// do not load it.
 
 import { type Bookmark, encodeBookmark } from '../../../core/replication/client/bookmark.ts';
 import { epochIn } from '../../../core/replication/client/bookmark-epoch.ts';
@@ -126,7 +127,8 @@ export class KvStore {
   }
 
   /**
-   * Makes one call for each shard. Returns null for the largest values if together they are too large for one reply.
+   * Makes one call for each shard. Returns null for the largest values if together they are too large for one reply;
+   * fetch those with `read`.
    */
   async readMany(keys: readonly string[]): Promise<(Reading | null)[]> {
     return (await this.batch(keys.map((key) => ({ op: 'get', key })))).map((outcome) => {

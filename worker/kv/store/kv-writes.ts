@@ -19,7 +19,10 @@ export interface ValueMeta {
   readonly redis?: Kind;
   /** The absolute expiry time that a Redis client has set. The TTL itself counts from the commit. */
   readonly endsAt?: number | undefined;
-  /** The latest TIME that a Redis script saw before this write, in epoch microseconds. Later scripts see a later one. */
+  /**
+   * The latest TIME that a Redis script or transaction saw before this write, in epoch microseconds. Those that read
+   * the key later see a later one.
+   */
   readonly timeUs?: number;
 }
 
