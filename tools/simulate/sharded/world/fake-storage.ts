@@ -39,7 +39,7 @@ export class RegistrationRecord {
     return this.#at.instance === null ? null : this.#at.registration.replicas;
   }
 
-  keep(replicas: readonly object[]): void {
+  saveMembers(replicas: readonly object[]): void {
     if (this.#at.instance === null)
       throw new TypeError('A replica whose storage was emptied registers again');
     this.#at.registration.replicas = replicas;
