@@ -37,13 +37,14 @@ export type Votes =
 
 /**
  * Prepares all parts and collects their votes. Without all votes no commit will be sent, so it then aborts the intents
- * without consulting the home.
+ * without consulting the home. With a clock, waves are merged if they would otherwise outlast the intent timeout.
  */
-export function* prepare(attempt: TransactionAttempt): Work<Votes> {
+export function* prepare(attempt: TransactionAttempt, now?: () => number): Work<Votes> {
   const { id, home, parts, isOrdered, startedAt, patienceMs } = attempt;
   const votes: Vote[] = [];
   const sent: TransactionPart[] = [];
-  for (const wave of isOrdered ? parts.map((part) => [part]) : wavesOf(parts)) {
+  const waves = isOrdered ? parts.map((part) => [part]) : wavesOf(parts);
+  for (const wave of isOrdered || now === undefined ? waves : paced(waves, patienceMs, now)) {
     sent.push(...wave);
     const replies = yield* send(
       wave.map(({ groupId, part, writes }): CommandCall => {
@@ -67,6 +68,19 @@ export function* prepare(attempt: TransactionAttempt): Work<Votes> {
     return { type: 'contended' };
   }
   return { type: 'votes', votes };
+}
+
+/** Yields as few waves at a time as will fit all of them into `limitMs`, at the average pace of the rounds so far. */
+function* paced<T>(waves: readonly T[][], limitMs: number, now: () => number): Generator<T[]> {
+  const startedAt = now();
+  for (let next = 0, rounds = 0; next < waves.length; rounds++) {
+    const elapsedMs = now() - startedAt;
+    const roundsLeft =
+      rounds === 0 || elapsedMs <= 0 ? Infinity : ((limitMs - elapsedMs) * rounds) / elapsedMs;
+    const count = Math.max(1, Math.ceil((waves.length - next) / Math.max(1, Math.floor(roundsLeft))));
+    yield waves.slice(next, next + count).flat();
+    next += count;
+  }
 }
 
 export function preparedOf(votes: readonly Vote[]): PreparedPart[] {

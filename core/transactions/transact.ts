@@ -57,7 +57,8 @@ export function* transact(
     );
     // Retries lock in order and may wait for locks. So may a single participant, which cannot deadlock.
     const attempt = attempts.begin(parts, !isFirst || parts.length === 1);
-    const voted = yield* prepare(attempt);
+    // Small waves cost round trips, which a slow shard cannot afford.
+    const voted = yield* prepare(attempt, writes.length > waveKeysMax ? () => deps.now() : undefined);
     if (voted.type === 'failed') return voted;
     if (voted.type === 'votes') {
       const { home, id } = attempt;

@@ -57,6 +57,27 @@ describe('a transaction across groups', () => {
     },
   );
 
+  it.each([
+    [100, [1, 1, 1, 1, 1, 1, 1, 1, 1, 1]],
+    [400, [1, 2, 2, 2, 2, 1]],
+    [2_000, [1, 9]],
+  ])('fits its waves into the intent timeout if each takes %i ms', (waveMs, expected) => {
+    const shards = new SoloShards();
+    const writes = Array.from({ length: 1_000 }, (_, i) => set(`a${i}`, 'v'));
+    let now = shards.deps.now();
+    const deps = { ...shards.deps, waveKeysMax: 100, now: () => now };
+    const done = shards.start(transact({ reqId: 'large', writes }, deps));
+    const waves: number[] = [];
+    while (shards.sent.some((call) => 'command' in call && call.command.type === 'prepare')) {
+      const wave = shards.sent.splice(0);
+      waves.push(wave.length);
+      now += waveMs;
+      for (const call of wave) shards.deliver(call);
+    }
+    shards.run();
+    expect([waves, done.value?.type]).toEqual([expected, 'transacted']);
+  });
+
   function abandonedInFiveParts() {
     const shards = new SoloShards({ overlayOpsMax: 128 });
     const names = Array.from({ length: 1_000 }, (_, i) => `a${i}`);
