@@ -51,11 +51,15 @@ function sumOver<Name extends string>(stateDir: string, queries: Record<Name, st
   onTestFinished(() => rmSync(copy, { recursive: true }));
   cpSync(stateDir, copy, { recursive: true, filter: (path) => !/(-shm|\.sock)$/.test(path) });
   const files = readdirSync(copy, { recursive: true, encoding: 'utf8' });
-  const replicas = files.filter((path) => /ShardReplica.[0-9a-f]{64}\.sqlite$/.test(path));
-  const opened = replicas.map((path) => new DatabaseSync(join(copy, path)));
+  const objects = files.filter((path) => /ShardReplica.[0-9a-f]{64}\.sqlite$/.test(path));
+  const opened = objects.map((path) => new DatabaseSync(join(copy, path)));
+  // The Directory's witnesses are of the same class, and have no log.
+  const replicas = opened.filter((file) =>
+    file.prepare("SELECT 1 FROM sqlite_master WHERE name = 'log'").get(),
+  );
   const sums = Object.entries<string>(queries).map(([name, query]) => [
     name,
-    opened.reduce((sum, file) => sum + Number(file.prepare(`SELECT (${query}) AS n`).get()?.n), 0),
+    replicas.reduce((sum, file) => sum + Number(file.prepare(`SELECT (${query}) AS n`).get()?.n), 0),
   ]);
   for (const file of opened) file.close();
   return Object.fromEntries(sums);

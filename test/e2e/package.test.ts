@@ -287,7 +287,11 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     const [code, map] = ['worker.js', 'worker.js.map'].map((name) =>
       readFileSync(join(project, 'out', name), 'utf8'),
     );
-    expect([code?.includes('handleRequest'), map?.includes('handleRequest')]).toEqual([false, true]);
+    // A function's name: the minifier keeps those of methods.
+    expect([code?.includes('createShardClients'), map?.includes('createShardClients')]).toEqual([
+      false,
+      true,
+    ]);
   });
 
   it("is within Cloudflare's size limit", () => {
