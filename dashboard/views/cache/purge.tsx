@@ -156,7 +156,7 @@ function Result({ done: { matched, shards, tookMs } }: { readonly done: Purged }
   if (matched === 0) return <p>No entries matched ({where}).</p>;
   const what =
     matched === null
-      ? 'Purged; there are too many entries to count'
+      ? 'Purged; the number of entries is unknown'
       : `Purged ${count(matched, 'entry', 'entries')}`;
   return (
     <p>
