@@ -3,11 +3,14 @@
 // stored whole or not at all, and one that arrives twice counts once.
 import type { Delivery } from '../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../core/api/alerts.ts';
+import type { NotCachedReport, Tail, Traffic } from '../core/api/diagnostics.ts';
 import type { Stats } from '../core/api/telemetry.ts';
 import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/events/event.ts';
 import { ConfiguredNames } from '../core/metrics/configured-names.ts';
 import type { PassiveHealth } from '../core/metrics/passive-health.ts';
 import { ReportThrottle } from '../core/metrics/report-throttle.ts';
+import type { TailFilter } from '../core/metrics/tail-filter.ts';
+import { keepFailing, notCachedReport, trafficReport } from '../core/metrics/traffic-reports.ts';
 import { isNewHostEvent } from '../core/status/incidents.ts';
 import type { Incidents } from '../core/status/status-inputs.ts';
 import type {
@@ -32,6 +35,8 @@ import { PassiveHealthStore } from './telemetry/passive-health-store.ts';
 import { SecondRing } from './telemetry/second-ring.ts';
 import { isReplicaEvent, withCurrentShardNumbers } from './telemetry/shard-numbers.ts';
 import { buildStats } from './telemetry/stats.ts';
+import { Tails } from './telemetry/tails.ts';
+import { TrafficStore } from './telemetry/traffic-store.ts';
 import { Viewers } from './telemetry/viewers.ts';
 
 interface TelemetryEnv {
@@ -42,6 +47,9 @@ interface TelemetryEnv {
 
 /** While the counters are nearly full, the configuration is read this often. */
 const FREE_SLOTS_EVERY_MS = 60_000;
+/** With the period that has begun, this stays within the half hour that the top URLs cover at least. */
+const NOT_CACHED_MINUTES = 25;
+const FAILING_MINUTES = 5;
 
 export class Telemetry extends ResumableObject<TelemetryEnv> implements TelemetryRpc {
   private readonly counters: CounterStore;
@@ -50,6 +58,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   private readonly eventStore: EventStore;
   private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
+  private readonly trafficStore: TrafficStore;
+  private readonly tails = new Tails(() => crypto.randomUUID().slice(0, 8));
   private readonly viewers = new Viewers();
   private readonly reporters = new ReportThrottle();
   private readonly batcher = new GroupCommit((batches) => this.#storeBatches(batches));
@@ -66,6 +76,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.eventStore = new EventStore(ctx.storage.sql);
     this.incidentStore = new IncidentStore(ctx.storage.sql);
     this.explanationStore = new ExplanationStore(ctx.storage.sql);
+    this.trafficStore = new TrafficStore(ctx.storage.sql);
     this.passiveHealth = new PassiveHealthStore(ctx.storage.sql);
     this.alerts = new AlertSender({
       storage: ctx.storage,
@@ -88,7 +99,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     if (batch.inFlight)
       this.inFlight.report(batch.isolate, batch.inFlight, nowMs, schedule.quietMs ?? schedule.everyMs);
     await this.#freeSlots(nowMs);
-    return schedule;
+    const tails = this.tails.orders(Date.now());
+    return tails.length === 0 ? schedule : { ...schedule, tails };
   }
 
   /**
@@ -109,7 +121,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   #storeBatches(batches: readonly TelemetryBatch[]): void {
     const nowMs = Date.now();
     try {
-      const events = this.ctx.storage.transactionSync(() => {
+      const stored = this.ctx.storage.transactionSync(() => {
         const fresh = batches.filter((batch) => this.counters.applyBatch(batch, nowMs));
         for (const { cacheUse, explanations } of fresh) {
           if (cacheUse) this.cacheUseTracker.add(cacheUse, nowMs);
@@ -118,16 +130,21 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
         for (const batch of fresh) this.passiveHealth.applyBatch(batch, nowMs);
         const requests = fresh.flatMap((batch) => batch.requests);
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
-        this.ring.count({ requests, attempts }, this.cacheUseTracker.text());
-        const all = fresh.flatMap((batch) => batch.events);
-        this.#storeEvents(all);
-        return all;
+        const notCached = fresh.flatMap((batch) => batch.notCached ?? []);
+        const truncated = fresh.flatMap((batch) => batch.truncated ?? []);
+        this.ring.count({ requests, attempts, notCached, truncated }, this.cacheUseTracker.text());
+        this.trafficStore.add(fresh, nowMs);
+        const events = fresh.flatMap((batch) => batch.events);
+        this.#storeEvents(events);
+        return { events, tails: fresh.flatMap((batch) => batch.tails ?? []) };
       });
-      this.alerts.enqueue(events, nowMs);
+      this.tails.add(stored.tails);
+      this.alerts.enqueue(stored.events, nowMs);
     } catch (error) {
       this.counters.onRollback();
       this.cacheUseTracker.onRollback();
       this.passiveHealth.onRollback();
+      this.trafficStore.onRollback();
       throw error;
     }
   }
@@ -185,6 +202,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       atMs: nowMs,
       countedSince: this.counters.startedAt(),
       totals: this.counters.readTotals(),
+      measures: this.counters.readMeasures(),
+      failing: keepFailing(this.trafficStore.recent(Date.now(), FAILING_MINUTES), Date.now()),
       ring: this.ring.read(nowMs),
       after,
       shardWork: this.counters.readShardWork(),
@@ -213,6 +232,19 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
 
   async cacheUse(limit: number): Promise<RecentCacheUse> {
     return this.cacheUseTracker.recent(Date.now(), limit);
+  }
+
+  async notCached(): Promise<NotCachedReport> {
+    return notCachedReport(this.trafficStore.recent(Date.now(), NOT_CACHED_MINUTES));
+  }
+
+  async traffic(minutes: number, limit: number): Promise<Traffic> {
+    return trafficReport(this.trafficStore.recent(Date.now(), minutes), limit);
+  }
+
+  async tail(filter: TailFilter, after: string | null): Promise<Tail | null> {
+    this.viewers.recordPoll(Date.now());
+    return this.tails.poll(filter, after, Date.now());
   }
 
   #storeEvents(events: readonly EventRecord[]): void {

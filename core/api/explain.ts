@@ -2,6 +2,7 @@
 // `Explained` is a dry run for a described request (`POST explain`); `Explanation` is the trace of a real one.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
+import { notCachedCountsSchema } from './diagnostics.ts';
 
 const candidateSchema = z.object({
   backend: z.string(),
@@ -42,6 +43,17 @@ const decisionFields = {
   slot: z.int().nullable(),
   shard: z.int().nullable(),
   cache: z.object({ decision: z.string(), reason: z.string() }),
+  notCached: z
+    .object({
+      scope: z
+        .enum(['request', 'url', 'route'])
+        .describe(
+          'What the reasons were seen for: this request, or its URL or route in the last 30 minutes.',
+        ),
+      reasons: notCachedCountsSchema,
+    })
+    .optional()
+    .describe('Why the response is not cached. Missing for a hit, and if no reason is known.'),
   pool: z.string().nullable(),
   poolPath: z.array(z.object({ pool: z.string(), reason: z.enum(['route', 'split', 'fallback']) })),
   tiers: z

@@ -2,6 +2,7 @@
 // isolates: events, traffic statistics, and the most requested URLs and cache tags.
 import * as z from 'zod';
 import { type Infer, readableTime } from './common.ts';
+import { notCachedCountsSchema, notCachedReportSchema } from './diagnostics.ts';
 
 const eventSchema = z
   .object({
@@ -27,6 +28,14 @@ const countsSchema = z
     requests: z.number(),
     statuses: z.record(z.string(), z.number()),
     cache: z.record(z.string(), z.number()).describe('By outcome: "hit", "miss" … or "none".'),
+    truncated: z
+      .number()
+      .optional()
+      .describe('Failed requests with a status below 500: their body broke off.'),
+    notCached: z
+      .record(z.string(), z.number())
+      .optional()
+      .describe('The part of each outcome in `cache` that has a reason why it is not cached. Not for pools.'),
   })
   .meta({ id: 'Counts' });
 
@@ -43,7 +52,7 @@ const quantilesSchema = z
 
 const backendTrafficSchema = z.object({
   attempts: z.number().describe('Requests to the backend, including retries.'),
-  failed: z.number().describe('Requests with no response or a 5xx response.'),
+  failed: z.number().describe('Requests with no response, a 5xx response or a truncated body.'),
   p50Ms: z.number().nullable(),
   p99Ms: z.number().nullable(),
 });
@@ -91,6 +100,18 @@ export const statsSchema = z
     inFlight: z
       .record(z.string(), z.record(z.string(), z.number()))
       .describe('Requests in flight from all isolates, by pool and backend id.'),
+    failing: z
+      .array(
+        z.object({
+          route: z.string(),
+          url: z.string().nullable().describe('Null for the route as a whole.'),
+          requests: z.int(),
+          failed: z.int(),
+          since: z.int().describe('When counting began, epoch ms.'),
+        }),
+      )
+      .optional()
+      .describe('Up to three URLs or routes that keep failing, the most failures first.'),
   })
   .meta({ id: 'Stats' });
 
@@ -111,10 +132,14 @@ export const cacheUseSchema = z
             .describe(
               'As in the cache key, without query values other than those that `accessLog.query` lists.',
             ),
+          notCached: notCachedCountsSchema.optional(),
         }),
       )
       .describe('The most requested first.'),
     tags: z.array(demandSchema.extend({ tag: z.string() })).describe('The same for cache tags.'),
+    notCached: notCachedReportSchema
+      .optional()
+      .describe('Why responses were not cached in the last 30 minutes; the most requests first.'),
   })
   .meta({ id: 'CacheUse' });
 

@@ -168,7 +168,7 @@ export const CATALOGUE = {
   'origin-timeout': { ...ATTEMPT_FAILED, when: 'a request to a backend timed out' },
   'request-failed': {
     severity: 'error',
-    when: 'the edge returned an error to clients; `detail` has the cause and the request ids',
+    when: 'the edge returned an error to clients, or a response body broke off; `detail` has the cause and the request ids',
     message: ({ subject, detail }: With<'detail'>) =>
       `requests on route ${plain(subject)} are failing: ${plain(detail)}`,
     repeats: 'by-subject',

@@ -39,8 +39,9 @@ export class ConfiguredNames {
   }
 
   hasMetricSeries({ name, labels }: { readonly name: string; readonly labels: readonly string[] }): boolean {
-    const [first = '', second = ''] = labels;
-    if (name === 'requestDuration') return this.#hasRoute(first);
+    const [first = '', second = '', third = ''] = labels;
+    if (name === 'requestDuration' || name === 'notCached') return this.#hasRoute(first);
+    if (name === 'truncated') return this.hasRequestSeries({ route: first, pool: second, backend: third });
     return (name !== 'attempts' && name !== 'originDuration') || this.#hasBackend(first, second);
   }
 

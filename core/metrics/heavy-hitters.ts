@@ -31,6 +31,9 @@ export const NAME_CHARACTERS_MAX = 512;
 /** A substring keeps the whole string in memory, which may be a long header. V8 copies it when it is concatenated. */
 const copyOf = (part: string): string => ` ${part}`.slice(1);
 
+export const boundedName = (text: string): string =>
+  text.length <= NAME_CHARACTERS_MAX ? text : copyOf(`${text.slice(0, NAME_CHARACTERS_MAX - 1)}…`);
+
 const upperBoundOf = ({ requests, missedMax }: Counter): number => requests + missedMax;
 
 /** After N requests, every name with more than 2N / `namesMax` of them is known. */
@@ -49,7 +52,7 @@ export class HeavyHitters {
 
   /** O(1), amortized. */
   add(text: string, requests: number, hits: number): void {
-    const name = text.length <= NAME_CHARACTERS_MAX ? text : `${text.slice(0, NAME_CHARACTERS_MAX - 1)}…`;
+    const name = boundedName(text);
     const known = this.#names.get(name);
     if (known !== undefined) {
       known.requests += requests;

@@ -1,9 +1,9 @@
 // The status check for traffic: summarizes the requests of the last minute, and reports if too many of them failed or
-// matched no route.
+// matched no route, or if one URL or route keeps failing.
 
 import type { Status } from '../api/status.ts';
 import { detailOf, messageOf } from '../events/event.ts';
-import { plain } from '../text/plain-text.ts';
+import { counted, plain } from '../text/plain-text.ts';
 import { failedShare, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { newestEvent, type Problem, type StatsSeen, type StatusInputs } from './status-inputs.ts';
@@ -43,14 +43,18 @@ export function checkTraffic(
   const hasRoutes = pools.type === 'silent' || pools.value.config.routes.length > 0;
   const isMostlyUnrouted = hasRoutes && unrouted >= COUNTED_MIN && 2 * unrouted > requests;
   const problems = isMostlyUnrouted ? [withoutRoute(unrouted, requests, commands)] : [];
-  if (failed < COUNTED_MIN || failed <= ERROR_RATIO_MAX * requests) return { problems, traffic };
+  const { failing = [] } = stats.value;
+  if (failed < COUNTED_MIN || failed <= ERROR_RATIO_MAX * requests) {
+    const warnings = failed === 0 ? [] : failing.map((one) => keepsFailing(one, nowMs, commands));
+    return { problems: [...warnings, ...problems], traffic };
+  }
   const since = nowMs - WINDOW_S * 1_000;
   const failureEvent = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
   const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : shed && messageOf(shed);
   const cause = ownCause ?? 'the backends returned 5xx responses';
   const todo = !ownCause
-    ? `Check the logs of your servers. Find the failing backend: ${commands.get('stats')}`
+    ? `Check the logs of your servers. Find the failing URLs and backends: ${commands.get('traffic')}`
     : `Fix the cause in the message. List all failures: ${commands.get('events')}`;
   const what = `${sentence(failedShare(failed, requests))}: ${cause}`;
   const problem: Problem = {
@@ -62,6 +66,24 @@ export function checkTraffic(
     event: (failureEvent ?? shed)?.id ?? null,
   };
   return { problems: [problem, ...problems], traffic };
+}
+
+/** A checkout that always fails may be too small a share of the traffic for the error ratio to show it. */
+function keepsFailing(
+  { route, url, requests, failed, since }: NonNullable<StatsSeen['failing']>[number],
+  nowMs: number,
+  commands: Commands,
+): Problem {
+  const where = url === null ? `on route ${plain(route)}` : `for ${plain(url)}`;
+  const minutes = Math.max(1, Math.ceil((nowMs - since) / 60_000));
+  return {
+    severity: 'warning',
+    subject: 'traffic',
+    since: null,
+    what: `${failed} of ${requests} requests ${where} failed in the last ${minutes === 1 ? 'minute' : counted(minutes, 'minute')}`,
+    todo: `List the failed requests with their backends and causes: ${commands.get('traffic')}`,
+    event: null,
+  };
 }
 
 /**
@@ -86,9 +108,10 @@ function withoutRoute(unrouted: number, requests: number, commands: Commands): P
 
 function sumOf({ seconds }: StatsSeen, from: number) {
   const sum = { requests: 0, failed: 0, lookups: 0, hits: 0, unrouted: 0 };
-  for (const { second, requests, statuses, cache, pools } of seconds) {
+  for (const { second, requests, statuses, cache, pools, truncated = 0 } of seconds) {
     if (second < from) continue;
     sum.requests += requests;
+    sum.failed += truncated;
     // A request without a pool or a cache hit matched no route, or was refused with another status.
     const pooled = Object.values(pools).reduce((all, count) => all + count, 0);
     sum.unrouted += Math.max(0, Math.min(statuses['404'] ?? 0, requests - pooled - (cache.hit ?? 0)));
@@ -98,5 +121,6 @@ function sumOf({ seconds }: StatsSeen, from: number) {
       if (outcome === 'hit') sum.hits += count;
     }
   }
-  return sum;
+  // The body of a request from before this minute may have broken off within it.
+  return { ...sum, requests: Math.max(sum.requests, sum.failed) };
 }

@@ -5,7 +5,7 @@ import type { HeldBackup } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
 import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackendHealth, BackupStatus, Shard, ShardReplica, StatusProblem } from '../api/status.ts';
-import type { DurationQuantiles, StatsSecond } from '../api/telemetry.ts';
+import type { DurationQuantiles, Stats, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
 import type { EvictionSeries } from '../events/evictions.ts';
@@ -34,6 +34,7 @@ export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites'
 export interface StatsSeen {
   readonly seconds: readonly Omit<StatsSecond, 'p50Ms' | 'p99Ms'>[];
   readonly durations: { readonly all: Pick<DurationQuantiles, 'p50Ms' | 'p99Ms'> };
+  readonly failing?: Stats['failing'];
 }
 
 /** Consecutive events of one type and subject. */

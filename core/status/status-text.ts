@@ -59,7 +59,7 @@ export function withCliCommands(todo: string, { roundel, flags }: CliInvocation)
     if (path === 'config' && file !== undefined) return command('config put', file);
     const body = /-d ('.*')/.exec(data)?.[1];
     const isPlain = method === undefined && body === undefined;
-    if (isPlain && path === 'shards') return command('shards');
+    if (isPlain && (path === 'shards' || path === 'traffic')) return command(path);
     if (method === 'DELETE' && path === 'shards/job') return command('shards cancel');
     const held = method === 'DELETE' ? /^backups\/held\/(.+)/.exec(path)?.[1] : undefined;
     if (held !== undefined) return command('backups release', held);

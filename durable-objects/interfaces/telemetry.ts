@@ -3,10 +3,13 @@
 
 import type { Delivery } from '../../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
+import type { NotCachedReport, RequestLine, Tail, Traffic } from '../../core/api/diagnostics.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
 import type { HostEvent, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import type { FrequentName, FrequentNames } from '../../core/metrics/heavy-hitters.ts';
 import type { PassiveHealth } from '../../core/metrics/passive-health.ts';
+import type { TailFilter } from '../../core/metrics/tail-filter.ts';
+import type { SummaryData } from '../../core/metrics/traffic-summary.ts';
 import type { Incidents } from '../../core/status/status-inputs.ts';
 
 export interface CounterKey {
@@ -39,6 +42,39 @@ export interface TelemetryBatch {
   readonly measures?: readonly MeasureCount[];
   readonly inFlight?: InFlight;
   readonly cacheUse?: CacheUseCount;
+  /** Version 0.2.0 does not send the following fields. Request counts and durations of routes are in `requests`. */
+  readonly traffic?: SummaryData;
+  readonly notCached?: readonly NotCachedCount[];
+  readonly truncated?: readonly TruncatedCount[];
+  readonly tails?: readonly TailLines[];
+}
+
+/** Requests within one second (epoch s) whose responses were not cached. */
+export interface NotCachedCount extends Pick<CounterKey, 'route' | 'cache'> {
+  readonly second: number;
+  readonly reason: string;
+  readonly count: number;
+}
+
+/** Responses with a status below 500 whose bodies broke off within one second (epoch s). */
+export interface TruncatedCount extends Pick<CounterKey, 'route' | 'pool' | 'backend'> {
+  readonly second: number;
+  readonly code: string;
+  readonly count: number;
+}
+
+/** The requests that match the tail with this key (`tailKeyOf`). */
+export interface TailLines {
+  readonly key: string;
+  readonly lines: readonly RequestLine[];
+  readonly skipped: number;
+}
+
+/** Asks isolates for the requests of a tail that began `ageMs` ago, for the next `ttlMs`. */
+export interface TailOrder {
+  readonly filter: TailFilter;
+  readonly ageMs: number;
+  readonly ttlMs: number;
 }
 
 /** The URLs and tags that clients requested most from the cache. */
@@ -141,6 +177,8 @@ export interface AppendReply {
   readonly gapMs?: number;
   /** Sent only with `gapMs`, and while nobody watches. Replaces `everyMs` for an isolate that has counted little. */
   readonly quietMs?: number;
+  /** Absent while no tail is open. */
+  readonly tails?: readonly TailOrder[];
 }
 
 export interface TelemetryRpc {
@@ -162,6 +200,11 @@ export interface TelemetryRpc {
   failingBackends(): Promise<readonly (readonly [string, PassiveHealth])[]>;
   /** The most requested URLs and tags of the last 30 to 60 minutes, at most `limit` of each. */
   cacheUse(limit: number): Promise<RecentCacheUse>;
+  /** Why responses were not cached in the last 30 minutes. */
+  notCached(): Promise<NotCachedReport>;
+  traffic(minutes: number, limit: number): Promise<Traffic>;
+  /** Starts or continues a tail. Returns null if too many are open. */
+  tail(filter: TailFilter, after: string | null): Promise<Tail | null>;
   /** Returns the explanation as JSON, or null if it is unknown or has been dropped. */
   explanation(id: string): Promise<string | null>;
   /** JSON texts, newest first, for one route or for all. */

@@ -1,8 +1,8 @@
 // Each backend's attempts, failures and durations within one ten-second interval (a "ten"), and their stored form.
 // second-ring.ts keeps five minutes of them for the statistics.
 import { OTHER } from '../../core/metrics/configured-names.ts';
-import type { AttemptCount } from '../interfaces/telemetry.ts';
-import { addDuration, type DurationHistogram } from './duration-histogram.ts';
+import { addDuration, type DurationHistogram } from '../../core/metrics/duration-histogram.ts';
+import type { AttemptCount, TruncatedCount } from '../interfaces/telemetry.ts';
 import type { SecondCounters } from './second-counters.ts';
 
 /** The most backends in one interval. Further ones are counted under OTHER. */
@@ -30,13 +30,22 @@ const keyOf = (pool: string, backend: string): string => JSON.stringify([pool, b
 
 const NO_FAILURES: ReadonlySet<AttemptCount['outcome']> = new Set(['answered', 'refused', 'given-up']);
 
-/** Refused and abandoned attempts are not the backend's failures. O(sample). */
-export function countAttempts(ten: BackendTens, item: AttemptCount): void {
+function backendIn(ten: BackendTens, item: Pick<BackendTen, 'pool' | 'backend'>): BackendTen {
   const isFull = ten.size >= BACKENDS_MAX && !ten.has(keyOf(item.pool, item.backend));
   const [pool, backend] = isFull ? [OTHER, OTHER] : [item.pool, item.backend];
   const key = keyOf(pool, backend);
   const known = ten.get(key) ?? { pool, backend, attempts: 0, failed: 0, durations: new Map() };
   ten.set(key, known);
+  return known;
+}
+
+export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
+  if (item.backend !== '' && item.code !== 'cache-aborted') backendIn(ten, item).failed += item.count;
+}
+
+/** Refused and abandoned attempts are not the backend's failures. O(sample). */
+export function countAttempts(ten: BackendTens, item: AttemptCount): void {
+  const known = backendIn(ten, item);
   known.attempts += item.count;
   if (!NO_FAILURES.has(item.outcome)) known.failed += item.count;
   const weight = item.count / item.durationsMs.length;

@@ -10,10 +10,15 @@ const SETS_MAX = {
   requestDuration: 500,
   originDuration: 1_000,
   attempts: 5_000,
+  notCached: 2_000,
+  truncated: 1_000,
   refusals: 50,
   purges: 20,
   purgeDuration: 20,
 } as const;
+
+/** How many leading labels name parts of the configuration, if not two. Kinds, outcomes and reasons are never merged. */
+const MERGED_LABELS: Readonly<Record<string, number>> = { notCached: 1, truncated: 3 };
 
 export type MeasureName = keyof typeof SETS_MAX;
 
@@ -36,7 +41,8 @@ export function addNumbers(into: Measures, key: string, numbers: readonly number
 }
 
 /** The counts in a batch. O(items × sample). */
-export function measuresOf({ requests, attempts = [], measures = [] }: TelemetryBatch): Measures {
+export function measuresOf(batch: TelemetryBatch): Measures {
+  const { requests, attempts = [], measures = [], notCached = [], truncated = [] } = batch;
   const found: Measures = new Map();
   const count = (name: MeasureName, labels: readonly string[], by: number): void =>
     addNumbers(found, measureKey(name, labels), [by]);
@@ -56,6 +62,9 @@ export function measuresOf({ requests, attempts = [], measures = [] }: Telemetry
     count('attempts', [pool, backend, kind, outcome], by);
     time('originDuration', [pool, backend], by, durationsMs);
   }
+  for (const { route, reason, cache, count: by } of notCached) count('notCached', [route, reason, cache], by);
+  for (const { route, pool, backend, code, count: by } of truncated)
+    count('truncated', [route, pool, backend, code], by);
   for (const { name, labels, count: by, durationsMs } of measures) {
     if (name === 'refusals') count('refusals', labels, by);
     else {
@@ -86,8 +95,7 @@ export class MeasureRegistry {
     const counted = isFull
       ? measureKey(
           name,
-          // Attempts keep their kind and outcome.
-          labels.map((label, i) => (i < 2 ? OTHER : label)),
+          labels.map((label, i) => (i < (MERGED_LABELS[name] ?? 2) ? OTHER : label)),
         )
       : key;
     if (!isKnown && !this.all.has(counted)) this.#sets.set(name, sets + 1);

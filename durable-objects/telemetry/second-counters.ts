@@ -1,8 +1,8 @@
 // One second's request counts by series (route, pool, backend, status and cache result) and durations by pool, from all
 // isolates together, and their stored form. second-ring.ts keeps five minutes of them for the statistics.
 import { OTHER } from '../../core/metrics/configured-names.ts';
+import { addDuration, type DurationHistogram } from '../../core/metrics/duration-histogram.ts';
 import type { CounterKey } from '../interfaces/telemetry.ts';
-import { addDuration, type DurationHistogram } from './duration-histogram.ts';
 
 /** Different series in one second. Further ones are counted under OTHER. */
 const SERIES_MAX = 500;
@@ -23,6 +23,9 @@ export interface Series extends CounterKey {
 export interface SecondCounters {
   readonly series: Map<string, Series>;
   readonly durations: Map<string, DurationHistogram>;
+  truncated: number;
+  /** By cache outcome. */
+  readonly notCached: Map<string, number>;
 }
 
 export function seriesKey(key: CounterKey): string {
@@ -30,7 +33,11 @@ export function seriesKey(key: CounterKey): string {
 }
 
 export function emptySecond(): SecondCounters {
-  return { series: new Map(), durations: new Map() };
+  return { series: new Map(), durations: new Map(), truncated: 0, notCached: new Map() };
+}
+
+export function countNotCached(notCached: Map<string, number>, cache: string, count: number): void {
+  notCached.set(cache, (notCached.get(cache) ?? 0) + count);
 }
 
 /** `durationsMs` may be a sample; each value then stands for its share of `count`. O(durations). */
@@ -77,6 +84,8 @@ export function addToSeries(
 type Stored = {
   readonly series: readonly (readonly [string, string, string, string, string, number])[];
   readonly durations: readonly (readonly [string, readonly (readonly [number, number])[]])[];
+  readonly truncated?: number;
+  readonly notCached?: readonly (readonly [string, number])[];
 };
 
 export function encodeSecond(second: SecondCounters): string {
@@ -90,6 +99,8 @@ export function encodeSecond(second: SecondCounters): string {
       count,
     ]),
     durations: [...second.durations].map(([pool, histogram]) => [pool, [...histogram]]),
+    ...(second.truncated > 0 && { truncated: second.truncated }),
+    ...(second.notCached.size > 0 && { notCached: [...second.notCached] }),
   };
   return JSON.stringify(stored);
 }
@@ -97,7 +108,7 @@ export function encodeSecond(second: SecondCounters): string {
 /** Only for text from `encodeSecond`. */
 export function decodeSecond(text: string): SecondCounters {
   const stored: Stored = JSON.parse(text);
-  const second = emptySecond();
+  const second = { ...emptySecond(), truncated: stored.truncated ?? 0, notCached: new Map(stored.notCached) };
   for (const [route, pool, backend, status, cache, count] of stored.series) {
     addToSeries(second.series, { route, pool, backend, status, cache }, count, Number.POSITIVE_INFINITY);
   }

@@ -2,10 +2,18 @@
 // seconds (a "ten"). Isolates report about every ten seconds, so a batch writes one or two rows.
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn, hasTable } from '../storage/has-column.ts';
-import { type BackendTens, countAttempts, decodeTens, encodeTens, type RingSeen } from './backend-tens.ts';
+import {
+  type BackendTens,
+  countAttempts,
+  countTruncated,
+  decodeTens,
+  encodeTens,
+  type RingSeen,
+} from './backend-tens.ts';
 import { fitsRow } from './row-size.ts';
 import {
   countInSecond,
+  countNotCached,
   decodeSecond,
   emptySecond,
   encodeSecond,
@@ -24,6 +32,8 @@ interface Row {
   readonly seconds: Ten;
   readonly backends: BackendTens;
 }
+
+type RingCounts = Pick<TelemetryBatch, 'requests' | 'attempts' | 'notCached' | 'truncated'>;
 
 export class SecondRing {
   readonly #sql: SqlStorage;
@@ -61,19 +71,25 @@ export class SecondRing {
    * Ignores counts so old that their row has been reused. `cacheUse`: a text to keep until the next batch, in a row
    * that is written anyway.
    */
-  count({ requests, attempts = [] }: Pick<TelemetryBatch, 'requests' | 'attempts'>, cacheUse = ''): void {
+  count({ requests, attempts = [], notCached = [], truncated = [] }: RingCounts, cacheUse = ''): void {
     const tens = new Map<number, Row>();
     const rowOf = (ten: number): Row | null => {
       const row = tens.get(ten) ?? this.#read(ten);
       if (row !== null) tens.set(ten, row);
       return row;
     };
-    for (const item of requests) {
-      const seconds = rowOf(Math.floor(item.second / 10))?.seconds;
-      if (seconds === undefined) continue;
-      const second = seconds.get(item.second) ?? emptySecond();
-      seconds.set(item.second, second);
-      countInSecond(second, item, item.count, item.durationsMs);
+    const countersOf = ({ second }: { readonly second: number }): SecondCounters => {
+      const seconds = rowOf(Math.floor(second / 10))?.seconds;
+      const counters = seconds?.get(second) ?? emptySecond();
+      seconds?.set(second, counters);
+      return counters;
+    };
+    for (const item of requests) countInSecond(countersOf(item), item, item.count, item.durationsMs);
+    for (const item of notCached) countNotCached(countersOf(item).notCached, item.cache, item.count);
+    for (const item of truncated) {
+      countersOf(item).truncated += item.count;
+      const backends = rowOf(Math.floor(item.second / 10))?.backends;
+      if (backends !== undefined) countTruncated(backends, item);
     }
     for (const item of attempts) {
       const backends = rowOf(item.ten)?.backends;
@@ -145,12 +161,13 @@ export class SecondRing {
 }
 
 /**
- * Collapses a second to one series without durations, since with very many pools and long names more would not fit into
+ * Collapses a second to its statuses and cache outcomes, without durations, since with very many pools and long names more would not fit into
  * a row.
  */
-function sumOf({ series }: SecondCounters): SecondCounters {
-  const sum = emptySecond();
-  for (const { count } of series.values()) countInSecond(sum, OTHER_SERIES, count, []);
+function sumOf({ series, truncated, notCached }: SecondCounters): SecondCounters {
+  const sum = { ...emptySecond(), truncated, notCached };
+  for (const { status, cache, count } of series.values())
+    countInSecond(sum, { ...OTHER_SERIES, status, cache }, count, []);
   return sum;
 }
 

@@ -10,13 +10,16 @@ import type {
   StatsSecond,
   StatsTenSeconds,
 } from '../../core/api/telemetry.ts';
+import { addHistogram, type DurationHistogram, quantileMs } from '../../core/metrics/duration-histogram.ts';
 import type { ShardWork } from '../interfaces/telemetry.ts';
 import type { BackendTens, RingSeen } from './backend-tens.ts';
-import { addHistogram, type DurationHistogram, quantileMs } from './duration-histogram.ts';
-import type { SecondCounters, Series } from './second-counters.ts';
+import { type Measures, readMeasureKey } from './measures.ts';
+import { countNotCached, type SecondCounters, type Series } from './second-counters.ts';
 
 class RequestCounter {
   requests = 0;
+  truncated = 0;
+  notCached = new Map<string, number>();
   private readonly statuses = new Map<string, number>();
   private readonly cache = new Map<string, number>();
 
@@ -31,6 +34,8 @@ class RequestCounter {
       requests: this.requests,
       statuses: Object.fromEntries(this.statuses),
       cache: Object.fromEntries(this.cache),
+      ...(this.truncated > 0 && { truncated: this.truncated }),
+      ...(this.notCached.size > 0 && { notCached: Object.fromEntries(this.notCached) }),
     };
   }
 }
@@ -47,12 +52,16 @@ class CountersByName {
     counter.add(series);
   }
 
+  get(name: string): RequestCounter | undefined {
+    return this.byName.get(name);
+  }
+
   counts(): Record<string, Counts> {
     return Object.fromEntries([...this.byName].map(([name, counter]) => [name, counter.counts()]));
   }
 }
 
-function totalsOf(totals: Iterable<Series>): Stats['totals'] {
+function totalsOf(totals: Iterable<Series>, measures: Measures): Stats['totals'] {
   const all = new RequestCounter();
   const routes = new CountersByName();
   const pools = new CountersByName();
@@ -66,6 +75,17 @@ function totalsOf(totals: Iterable<Series>): Stats['totals'] {
     const ofPool = backends.get(series.pool) ?? new CountersByName();
     backends.set(series.pool, ofPool);
     ofPool.add(series.backend, series);
+  }
+  for (const [key, [count = 0]] of measures) {
+    const { name, labels } = readMeasureKey(key);
+    const [route = '', second = '', third = ''] = labels;
+    if (name === 'notCached') {
+      for (const counter of [all, routes.get(route)])
+        if (counter) countNotCached(counter.notCached, third, count);
+    } else if (name === 'truncated') {
+      for (const counter of [all, routes.get(route), pools.get(second), backends.get(second)?.get(third)])
+        if (counter) counter.truncated += count;
+    }
   }
   return {
     ...all.counts(),
@@ -91,6 +111,8 @@ function quantilesOf(histogram: DurationHistogram): DurationQuantiles {
 
 function pointOf(second: number, counters: SecondCounters): StatsSecond {
   const all = new RequestCounter();
+  all.truncated = counters.truncated;
+  all.notCached = counters.notCached;
   const pools = new Map<string, number>();
   for (const series of counters.series.values()) {
     all.add(series);
@@ -111,7 +133,8 @@ function tenOf(second: number, seen: BackendTens): StatsTenSeconds {
   const pools = new Map<string, [string, BackendTraffic][]>();
   for (const { pool, backend, attempts, failed, durations } of seen.values()) {
     const figures = {
-      attempts,
+      // A body may break off after the interval in which its attempt was counted.
+      attempts: Math.max(attempts, failed),
       failed,
       p50Ms: quantileMs(durations, 0.5),
       p99Ms: quantileMs(durations, 0.99),
@@ -137,6 +160,8 @@ export interface StatsParts {
   readonly atMs: number;
   readonly countedSince: number;
   readonly totals: Iterable<Series>;
+  readonly measures: Measures;
+  readonly failing: NonNullable<Stats['failing']>;
   readonly ring: RingSeen;
   /** Return only points of later seconds, epoch s. */
   readonly after: number;
@@ -149,6 +174,8 @@ export function buildStats({
   atMs,
   countedSince,
   totals,
+  measures,
+  failing,
   ring,
   after,
   shardWork,
@@ -168,7 +195,7 @@ export function buildStats({
   return {
     at: atMs,
     since: countedSince,
-    totals: totalsOf(totals),
+    totals: totalsOf(totals, measures),
     shards: amplificationOf(shardWork),
     durations: {
       all: quantilesOf(all),
@@ -180,5 +207,6 @@ export function buildStats({
     // The ten seconds that include `after` may still change.
     tens: ring.tens.flatMap(([second, backends]) => (second + 10 > after ? [tenOf(second, backends)] : [])),
     inFlight,
+    ...(failing.length > 0 && { failing }),
   };
 }

@@ -137,9 +137,32 @@ command(
 command<{ limit: number }>(
   program,
   'cache',
-  'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios.',
+  'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios, and why responses are not cached.',
   async (api, output, { limit }) => (await inspection()).showCacheUse(api, output, limit),
   (cmd) => cmd.option('--limit <n>', 'number of URLs, and of tags', positiveInteger, 20),
+);
+const traffic = () => import('./traffic.ts');
+command<{ minutes: number; limit: number }>(
+  program,
+  'traffic',
+  'Shows errors and latency by route, the URLs that fail or are slow, and the latest failed requests.',
+  async (api, output, flags) => (await traffic()).showTraffic(api, output, flags),
+  (cmd) =>
+    cmd
+      .option('--minutes <n>', 'how far to look back, up to 60', positiveInteger, 15)
+      .option('--limit <n>', 'length of each list, up to 50', positiveInteger, 10),
+);
+command<{ route?: string; status?: string; cache?: string }>(
+  program,
+  'tail',
+  'Prints live requests; with --json, one value per line.',
+  async (api, output, { route, status, cache }) =>
+    (await traffic()).showTail(api, output, { route, status, cache }),
+  (cmd) =>
+    cmd
+      .option('--route <id>', 'only requests on this route')
+      .option('--status <status>', 'such as 404 or 5xx; "failed" includes truncated responses')
+      .option('--cache <result>', 'hit, miss, bypass, none, or a reason such as private'),
 );
 command<{ limit: number; follow?: boolean }>(
   program,

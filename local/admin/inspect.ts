@@ -10,6 +10,7 @@ import { counted, plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import type { Warn } from './connection.ts';
+import { explainedNotCached, notCachedParts } from './not-cached-text.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 export interface Output extends CliInvocation {
@@ -106,8 +107,8 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
   const sum = (counts: (one: Stats['seconds'][number]) => number) =>
     recent.reduce((all, one) => all + counts(one), 0);
   const requests = sum((one) => one.requests);
-  const failed = sum(({ statuses }) =>
-    Object.entries(statuses).reduce((all, [status, count]) => all + (status >= '500' ? count : 0), 0),
+  const failed = sum(({ statuses, truncated = 0 }) =>
+    Object.entries(statuses).reduce((all, [status, count]) => all + (status >= '500' ? count : 0), truncated),
   );
   const hits = sum(({ cache }) => cache.hit ?? 0);
   const lookups = sum(({ cache }) =>
@@ -124,7 +125,7 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
       inFlight[pool]?.[id] ?? 0,
     ]),
   );
-  const head = `Last minute: ${counted(requests, 'request')}, ${ratio(failed, requests)} failed, hit ratio ${ratio(hits, lookups)} (${hits} of ${counted(lookups, 'request')} on cached routes)\n`;
+  const head = `Last minute: ${counted(requests, 'request')}, ${ratio(failed, Math.max(requests, failed))} failed, hit ratio ${ratio(hits, lookups)} (${hits} of ${counted(lookups, 'request')} on cached routes)\n`;
   if (rows.length === 0) return head;
   return `${head}\n${table(['last ten seconds', 'requests', 'failed', 'p50 ms', 'p99 ms', 'in flight'], rows)}`;
 }
@@ -133,17 +134,18 @@ export async function showCacheUse(api: ApiClient, output: Output, limit: number
   const shares = ({ requests, hits }: Demand) => [requests, percent(hits / requests)];
   const text = (head: string, rows: readonly (readonly (string | number)[])[]) =>
     table([head, 'requests', 'hit ratio'], rows);
-  show(output, await api.cacheUse(limit), ({ urls, tags }) => {
+  show(output, await api.cacheUse(limit), ({ urls, tags, notCached }) => {
     if (urls.length === 0) return 'No requests on cached routes in the last 30 minutes.\n';
     const ofUrls = text(
       'URL',
       urls.map((one) => [one.url, ...shares(one)]),
     );
-    if (tags.length === 0) return ofUrls;
-    return `${ofUrls}\n${text(
+    const ofTags = text(
       'tag',
       tags.map((one) => [one.tag, ...shares(one)]),
-    )}`;
+    );
+    const reasons = notCached === undefined ? [] : notCachedParts(notCached, Date.now());
+    return [ofUrls, ...(tags.length === 0 ? [] : [ofTags]), ...reasons].join('\n');
   });
 }
 
@@ -178,6 +180,7 @@ export function explanationText(explained: Explained): string {
   const passedOver = passedOverRows(explained);
   return [
     `${lines.join('\n')}\n`,
+    ...(explained.notCached === undefined ? [] : [explainedNotCached(explained.notCached, Date.now())]),
     ...(backends.length === 0 ? [] : [table(['backend', 'eligible', 'reason'], backends)]),
     ...(passedOver.length === 0 ? [] : [table(['skipped route', 'mismatch'], passedOver)]),
   ].join('\n');

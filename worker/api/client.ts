@@ -4,6 +4,7 @@ import type { AlertTest } from '../../core/api/alerts.ts';
 import type { HeldBackups, NamespaceRestored, RestoreBegun, RestoreTarget } from '../../core/api/backup.ts';
 import type { ProblemDocument, Session } from '../../core/api/common.ts';
 import type { ConfigChanged, ConfigHistory, ConfigVersion, DryRun } from '../../core/api/config.ts';
+import type { Tail, Traffic } from '../../core/api/diagnostics.ts';
 import type { Explained, ExplainToken, Explanation } from '../../core/api/explain.ts';
 import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/api/kv.ts';
 import type { Entry, EntryPatch } from '../../core/api/kv-entry.ts';
@@ -11,6 +12,7 @@ import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import type { ShardJobState } from '../../core/api/shard-job.ts';
 import type { Health, PoolProbeResult, Shard, Status } from '../../core/api/status.ts';
 import type { CacheUse, EventsPage, Stats } from '../../core/api/telemetry.ts';
+import type { TailFilter } from '../../core/metrics/tail-filter.ts';
 
 type HeaderMap = Readonly<Record<string, string>>;
 type Query = Readonly<Record<string, string | number | null | undefined>>;
@@ -155,6 +157,10 @@ export class ApiClient<R extends Reply = Response> {
     this.json<Pick<ShardJobState, 'job'>>('/v1/shards/job', { method: 'DELETE' });
   readonly stats = (after?: number | null) => this.json<Stats>('/v1/stats', { query: { after } });
   readonly cacheUse = (limit?: number) => this.json<CacheUse>('/v1/cache', { query: { limit } });
+  readonly traffic = (query: { minutes?: number; limit?: number } = {}) =>
+    this.json<Traffic>('/v1/traffic', { query });
+  readonly tail = (query: TailFilter & { after?: string | undefined }) =>
+    this.json<Tail>('/v1/tail', { query: { ...query } });
   readonly events = (query: { limit?: number; after?: string | null } = {}) =>
     this.json<EventsPage>('/v1/events', { query });
   readonly metrics = () => this.text('/metrics');

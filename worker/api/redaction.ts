@@ -2,6 +2,7 @@
 // the way out, so it also covers old versions, and the events and health statuses that earlier releases stored.
 
 import type { ConfigVersion } from '../../core/api/config.ts';
+import type { Stats } from '../../core/api/telemetry.ts';
 import { isJsonObject } from '../../core/config/schema/json.ts';
 import type { Route } from '../../core/config/schema/schema.ts';
 import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
@@ -63,6 +64,12 @@ export async function visibleTraffic<T>(call: Call<unknown, unknown>, records: T
       isListed(names, decodedOnce(name)) ? `${name}=${REDACTED}` : parameter,
     ),
   );
+}
+
+export async function visibleStats(call: Call<unknown, unknown>, stats: Stats): Promise<Stats> {
+  return stats.failing === undefined
+    ? stats
+    : { ...stats, failing: await visibleTraffic(call, stats.failing) };
 }
 
 function mapStrings<T>(value: T, map: (text: string) => string): T {

@@ -28,6 +28,7 @@ import { REPAIR_CALLS } from './status/repair-calls.ts';
 import { SHARDS_CALLS } from './status/shards-call.ts';
 import { STATUS_CALL } from './status/status-call.ts';
 import { TELEMETRY_CALLS } from './status/telemetry-calls.ts';
+import { TRAFFIC_CALLS } from './status/traffic-calls.ts';
 import { VERIFY_CALLS } from './verify/verify-calls.ts';
 
 const READY_CALL = operation({
@@ -87,6 +88,7 @@ export const OPERATIONS: readonly Operation[] = [
   ...TELEMETRY_CALLS,
   HOST_EVENTS_CALL,
   CACHE_USE_CALL,
+  ...TRAFFIC_CALLS,
   METRICS_CALL,
   ALERT_TEST_CALL,
   ...VERIFY_CALLS,

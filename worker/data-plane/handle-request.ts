@@ -27,6 +27,7 @@ import {
   recordAsSample,
   recordByToken,
 } from './decisions/start-explanation.ts';
+import { diagnoseRequest } from './diagnostics/diagnose-request.ts';
 import { forward } from './forward.ts';
 import { logRequest } from './log-request.ts';
 import { bodyOf } from './origin/origin-message.ts';
@@ -84,6 +85,8 @@ export function handleRequest(
     speculativeLookup: null,
     ctx: null,
     stored: null,
+    notCached: null,
+    isBackground: false,
     cors: null,
     isFallback: false,
     isPrepared: false,
@@ -274,10 +277,11 @@ function finish(
   if (ctx !== null && cache !== 'none' && cache !== 'method') {
     edge.telemetry.recordCacheUse(ctx, state.stored, cache === 'hit');
   }
+  diagnoseRequest(incoming, status, result instanceof Response ? null : result, endedAt);
   logRequest(incoming, response, endedAt);
   if (record) {
     if (!(result instanceof Response)) record.recordError(result.code);
-    edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
+    edge.telemetry.explanation(record.explanation(response, state.notCached, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }
   const isEdgeResponse = response !== result || ruled?.isFixed === true;

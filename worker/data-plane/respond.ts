@@ -20,6 +20,7 @@ import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
 import type { Invalidation } from './cache/purge-keys.ts';
 import { isShort, multipartBody, storedBody } from './cache/stored-body.ts';
+import { noteMiss } from './diagnostics/diagnose-request.ts';
 import { hasNoContent, type OriginResponse } from './origin/origin-message.ts';
 import { affinityCookie } from './pools/client-affinity.ts';
 import { editHeaders, headersOf } from './request/headers.ts';
@@ -61,6 +62,8 @@ export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isSt
   const { cached, origin, stored, body, bodyBytes, reason } = fromStale;
   ctx.state.stored = stored;
   ctx.state.isFallback = fallbackOf(stored) !== null;
+  if (origin?.response.status === 304)
+    noteMiss(ctx, { lookupReason: cached.reason, notStored: null, stored, response: stored });
   const cacheStatus: CacheStatus = {
     type: 'forward',
     forward: cached.forward,
@@ -81,6 +84,10 @@ export async function respondFromOrigin(
   const { response, receivedAt } = origin;
   ctx.state.isFallback = ctx.fallbackNameOf(origin.pool) !== null;
   const cacheStatus = forwardStatus(cached, origin, stored);
+  if (cached.type !== 'off') {
+    const notStored = stored.plan.type === 'none' ? stored.plan.reason : null;
+    noteMiss(ctx, { lookupReason: cached.reason, notStored, stored: ctx.state.stored, response });
+  }
   const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
   const clientResponse = withFields(response, fields, stored.body);
   ctx.state.cookie = await cookieFor(ctx, origin);

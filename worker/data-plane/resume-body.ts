@@ -9,16 +9,18 @@ import { fallbackOf, withFallback } from '../../core/cache/fallback.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import { fieldsToRefresh } from '../../core/cache/storing/revalidation.ts';
 import { decideStorable, type ReceivedResponse } from '../../core/cache/storing/storable.ts';
+import { isEventStream } from '../../core/http/event-stream.ts';
 import { type Fields, fieldValue } from '../../core/http/fields.ts';
 import { IDLE_MS_DEFAULT, idleLimitMs } from '../../core/idle-limit.ts';
 import { discard } from '../../runtime/discard.ts';
 import { fetchOrigin } from './attempts/fetch-origin.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
 import { BodySource } from './bodies/body-source.ts';
-import { stallMsOf } from './bodies/download.ts';
+import { stallMsOf, type Truncation } from './bodies/download.ts';
 import type { Recipient, ResumedBody } from './bodies/recipient.ts';
 import { readStored } from './cache/read-stored.ts';
 import { reusePolicyOf } from './cache/reuse-policy.ts';
+import { recordTruncated } from './diagnostics/diagnose-request.ts';
 import { type RequestContext, withoutConditions } from './request/request-context.ts';
 import { selectPool } from './select-pool.ts';
 
@@ -41,6 +43,8 @@ class RequestRecipient implements Recipient {
   readonly idleMs: number;
   readonly #ctx: RequestContext;
   readonly #sent: Sent;
+  /** A multipart response reads one download into another, and both report the truncation. */
+  #isTruncated = false;
 
   constructor(ctx: RequestContext, sent: Sent, idleMs: number) {
     this.executionCtx = ctx.executionCtx;
@@ -51,6 +55,14 @@ class RequestRecipient implements Recipient {
 
   get signal(): AbortSignal {
     return this.#ctx.request.signal;
+  }
+
+  onTruncated(cause: Truncation): void {
+    const { status, fields } = headOf(this.#ctx, this.#sent);
+    // An idle event stream has lost nothing, and its client reconnects.
+    if (this.#isTruncated || (cause === 'origin-silent' && isEventStream(fields))) return;
+    this.#isTruncated = true;
+    recordTruncated(this.#ctx, status, cause);
   }
 
   readonly resume: Recipient['resume'] = async (body, reader, move) => {

@@ -78,7 +78,7 @@ export async function handlePurgeMethod(
     record.recordRoute(snapshot, route, []);
     for (const line of rules) record.recordRule(line);
     record.recordCacheDecision({ cacheKey: null, slot: null, shard: null }, cache);
-    edge.telemetry.explanation(record.explanation(response, endedAt), executionCtx);
+    edge.telemetry.explanation(record.explanation(response, null, endedAt), executionCtx);
     addExplainIdHeader(record, response);
   }
   return response;

@@ -19,6 +19,7 @@ import type {
 } from '../../durable-objects/interfaces/telemetry.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 import { CacheUse, type CacheUser } from './cache-use.ts';
+import { DiagnosticsRecorder } from './diagnostics-recorder.ts';
 import { DurationCounts } from './duration-counts.ts';
 
 /** One data-plane request, counted once. */
@@ -106,6 +107,8 @@ export interface TelemetryRecorderDependencies {
 }
 
 export class TelemetryRecorder {
+  /** `request`, `failure` and `scheduleFlush` schedule the flush of what it collects. */
+  readonly diagnostics = new DiagnosticsRecorder();
   readonly #deps: TelemetryRecorderDependencies;
   readonly #wait: (afterMs: number) => Promise<void>;
 
@@ -129,6 +132,8 @@ export class TelemetryRecorder {
    */
   readonly #incidents = new Map<string, NewEvent & { readonly detail: { count: number } }>();
   #explanations: KeptExplanation[] = [];
+
+  #hasTailBacklog = false;
 
   #sequence = 0;
   /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
@@ -237,9 +242,10 @@ export class TelemetryRecorder {
     };
   }
 
-  /** Makes sure that shard work and measures are flushed, though no data-plane request follows. */
+  /** Makes sure that shard work, measures and diagnostics are flushed, though no data-plane request follows. */
   scheduleFlush(executionCtx: Background): void {
-    if (this.#work !== NO_WORK || !this.#measures.isEmpty) this.#ensureLeader(executionCtx);
+    if (this.#work !== NO_WORK || !this.#measures.isEmpty || !this.diagnostics.isEmpty)
+      this.#ensureLeader(executionCtx);
   }
 
   /** Flushes at once. Never rejects; what does not arrive is sent again later. */
@@ -309,8 +315,8 @@ export class TelemetryRecorder {
       if (!batch) return;
       if (await this.#send(batch, isAwaited)) {
         if (this.#unconfirmed === batch) this.#unconfirmed = null;
-        // Whatever was counted meanwhile has a leader of its own.
-        if (!isRepeat) return;
+        // Whatever was counted meanwhile has a leader of its own, except earlier requests that a new tail wants.
+        if (!isRepeat && !this.#hasTailBacklog) return;
         continue;
       }
       if (!mayRetry(++failures)) return;
@@ -332,6 +338,7 @@ export class TelemetryRecorder {
       this.#eventsDropped === 0 &&
       explanations.length === 0 &&
       this.#measures.isEmpty &&
+      this.diagnostics.isEmpty &&
       this.#work === NO_WORK;
     if (isEmpty && !this.#isInFlightReportDue(inFlightCounts)) return null;
     if (this.#eventsDropped > 0) {
@@ -377,6 +384,7 @@ export class TelemetryRecorder {
       })),
       inFlight: inFlightCounts,
       ...(cacheUse === null ? {} : { cacheUse }),
+      ...this.diagnostics.take(),
     };
     // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
     if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;
@@ -408,6 +416,7 @@ export class TelemetryRecorder {
         (reply) => {
           // The first release's Telemetry object, which may still run during a deployment, returns nothing.
           this.#schedule = reply ?? { everyMs: EVERY_MS };
+          this.#hasTailBacklog = this.diagnostics.tail.follow(reply?.tails ?? [], this.#deps.now());
           return null;
         },
         (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),

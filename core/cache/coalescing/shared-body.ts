@@ -69,6 +69,7 @@ export class SharedBody {
   #beginning: Uint8Array | null = null;
   #fetcher = 0;
   #end: 'open' | 'whole' | 'cut' = 'open';
+  #wasSilent = false;
   /**
    * `kept`: buffered in full for the cache. `passing`: only streamed through, because it is too large for the cache or
    * the budget, or was taken over. `closed`: the cache is done with it.
@@ -161,8 +162,15 @@ export class SharedBody {
   }
 
   /** Marks that no more bytes will come. Does nothing if the body is complete. */
-  truncate(): void {
-    if (this.#end === 'open') this.#end = 'cut';
+  truncate(wasSilent = false): void {
+    if (this.#end !== 'open') return;
+    this.#end = 'cut';
+    this.#wasSilent = wasSilent;
+  }
+
+  /** The body was cut because the origin stopped sending, not because it closed the connection. */
+  get wasSilent(): boolean {
+    return this.#wasSilent;
   }
 
   /** The fetch and the fill are over. The memory is freed with the last reader. */

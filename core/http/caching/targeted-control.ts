@@ -11,6 +11,8 @@ export interface ResponseControl {
   readonly control: CacheControl;
   /** RFC 9213 §2.2: if true, "Cache-Control and Expires … MUST be ignored". */
   readonly isTargeted: boolean;
+  /** The name of the header that `control` comes from. */
+  readonly header: string;
 }
 
 /** Never throws. O(n). */
@@ -18,9 +20,9 @@ export function responseControl(fields: Fields, targetedFields: readonly string[
   for (const name of targetedFields.flatMap((listed) => namesOf(listed.toLowerCase(), fields))) {
     const text = fieldValue(fields, name);
     const control = text === undefined ? null : parseTargeted(text);
-    if (control !== null) return { control, isTargeted: true };
+    if (control !== null) return { control, isTargeted: true, header: name };
   }
-  return { control: parseCacheControl(fields), isTargeted: false };
+  return { control: parseCacheControl(fields), isTargeted: false, header: 'cache-control' };
 }
 
 /** For a pattern, the matching names in the response. */

@@ -4,7 +4,8 @@ groups:
     rules:
       - alert: RoundelRequestsFail
         expr: |
-          sum(rate(roundel_requests_total{status=~"5.."}[2m])) / sum(rate(roundel_requests_total[2m])) > 0.05
+          sum(rate(roundel_requests_total{status=~"5.."}[2m]) or rate(roundel_truncated_responses_total[2m]))
+            / sum(rate(roundel_requests_total[2m])) > 0.05
             and sum(rate(roundel_requests_total[2m])) > 0.1
         for: 1m
         labels: { severity: critical }

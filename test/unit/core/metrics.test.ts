@@ -120,6 +120,8 @@ describe('the metrics', () => {
       '{metric="request_duration_seconds"} 3',
       '{metric="origin_attempts_total"} 0',
       '{metric="origin_duration_seconds"} 0',
+      '{metric="truncated_responses_total"} 0',
+      '{metric="not_cached_total"} 0',
     ]);
     expect([of('labels_merged'), linesOf(WEB, {})('labels_merged')]).toEqual([[' 1'], [' 0']]);
   });

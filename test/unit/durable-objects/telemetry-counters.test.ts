@@ -1,13 +1,13 @@
 // The arithmetic of the request counters: quantiles are accurate, and sums stay right beyond every limit.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { CounterKey } from '../../../durable-objects/interfaces/telemetry.ts';
 import {
   addDuration,
   addHistogram,
   type DurationHistogram,
   quantileMs,
-} from '../../../durable-objects/telemetry/duration-histogram.ts';
+} from '../../../core/metrics/duration-histogram.ts';
+import type { CounterKey } from '../../../durable-objects/interfaces/telemetry.ts';
 import {
   countInSecond,
   decodeSecond,
@@ -97,6 +97,8 @@ describe('the statistics', () => {
       atMs: 5_000,
       countedSince: 1_000,
       totals: second.series.values(),
+      measures: new Map(),
+      failing: [],
       ring: { seconds: [[4, second]], tens: [] },
       after: 0,
       shardWork: { operations: 4, objectCalls: 9, rowsWritten: 31 },

@@ -15,6 +15,7 @@ export {
 
 const nothing = (): void => {};
 const silent = {
+  diagnostics: { request: nothing, notCached: nothing, truncated: nothing, tail: { wantsRequests: false } },
   request: nothing,
   recordCacheUse: nothing,
   attempt: nothing,

@@ -8,6 +8,7 @@ import { json, type Operation, operation } from '../../api/operation.ts';
 import { visibleRoute } from '../../api/redaction.ts';
 import { explain } from '../../data-plane/explain.ts';
 import { explainPurge } from '../../purge/explain-purge.ts';
+import { explainNotCached } from './explain-not-cached.ts';
 
 const TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 
@@ -48,6 +49,7 @@ export const EXPLAIN_CALL: Operation = operation({
     const route = snapshot.config.routes.find(({ id }) => id === explained.route);
     // Only the admin sees the location, because the headers of a route's `respond` are secrets of the configuration.
     const location = call.role === 'admin' ? explained.location : undefined;
-    return json({ ...explained, location, effectiveRoute: route && visibleRoute(call, route) });
+    const notCached = await explainNotCached(call, snapshot, explained);
+    return json({ ...explained, notCached, location, effectiveRoute: route && visibleRoute(call, route) });
   },
 });

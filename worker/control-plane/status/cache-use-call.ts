@@ -1,4 +1,4 @@
-// The admin API endpoint that lists the most requested URLs and cache tags, with their hit counts, from the Telemetry
+// The admin API endpoint that lists the most requested URLs and cache tags, with their hit counts and why responses are not cached, from the Telemetry
 // object.
 
 import * as z from 'zod';
@@ -28,17 +28,29 @@ export const CACHE_USE_CALL: Operation = operation({
   method: 'GET',
   path: '/v1/cache',
   allowed: ['read'],
-  summary: 'The most requested URLs and cache tags of the last 30 to 60 minutes.',
+  summary:
+    'The most requested URLs and cache tags of the last 30 to 60 minutes, and why responses are not cached.',
   query: cacheUseQuery,
   responses: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
-    const { since, urls, tags } = await callTelemetry(call, 'read the top URLs', async (telemetry) => {
-      await call.edge.telemetry.flush();
-      return telemetry.cacheUse(call.query.limit ?? LIMIT_DEFAULT);
+    const { limit = LIMIT_DEFAULT } = call.query;
+    const [{ since, urls, tags }, report] = await callTelemetry(
+      call,
+      'read the top URLs',
+      async (telemetry) => {
+        await call.edge.telemetry.flush();
+        // During an upgrade, the object may not know this call yet.
+        return Promise.all([telemetry.cacheUse(limit), telemetry.notCached().catch(() => null)]);
+      },
+    );
+    const withReasons = urls.map((one) => {
+      const notCached = report?.urls.find(({ url }) => url === one.name)?.reasons;
+      return { url: one.name, ...countsOf(one), ...(notCached && { notCached }) };
     });
+    const notCached = report && { ...report, urls: report.urls.slice(0, limit) };
     return json<CacheUse>({
       since,
-      urls: (await visibleTraffic(call, urls)).map((one) => ({ url: one.name, ...countsOf(one) })),
+      ...(await visibleTraffic(call, { urls: withReasons, ...(notCached && { notCached }) })),
       tags: tags.map((one) => ({ tag: one.name, ...countsOf(one) })),
     });
   },

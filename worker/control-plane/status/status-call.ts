@@ -10,7 +10,7 @@ import { callObject } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
-import { visibleEvents } from '../../api/redaction.ts';
+import { visibleEvents, visibleStats } from '../../api/redaction.ts';
 import { prefixOf } from '../../isolate/control-prefix.ts';
 import { hostStateOf } from '../host/host-state.ts';
 import { describeShard } from './describe-shard.ts';
@@ -123,7 +123,9 @@ async function telemetryOf(
   // Includes what this edge has counted just now.
   await tryQuery('flush the counters', () => edge.telemetry.flush());
   return Promise.all([
-    tryQuery('read the counters', () => edge.telemetryObject().stats(edge.now())),
+    tryQuery('read the counters', async () =>
+      visibleStats(call, await edge.telemetryObject().stats(edge.now())),
+    ),
     tryQuery('read the events', async () =>
       visibleEvents(call, (await edge.telemetryObject().events(null, EVENTS)).events),
     ),

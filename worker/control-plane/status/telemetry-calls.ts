@@ -7,7 +7,7 @@ import { detailOf, isProblemEvent, messageOf, type StoredEvent } from '../../../
 import { callTelemetry } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
-import { visibleEvents } from '../../api/redaction.ts';
+import { visibleEvents, visibleStats } from '../../api/redaction.ts';
 import { hostStateOf } from '../host/host-state.ts';
 
 const PAGE_DEFAULT = 100;
@@ -121,12 +121,11 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     query: statsQuery,
     responses: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
     async handle(call) {
-      return json<Stats>(
-        await callTelemetry(call, 'read the counters', async (telemetry) => {
-          await call.edge.telemetry.flush();
-          return telemetry.stats(call.edge.now(), call.query.after);
-        }),
-      );
+      const stats = await callTelemetry(call, 'read the counters', async (telemetry) => {
+        await call.edge.telemetry.flush();
+        return telemetry.stats(call.edge.now(), call.query.after);
+      });
+      return json<Stats>(await visibleStats(call, stats));
     },
   }),
 ];

@@ -34,7 +34,7 @@ export class BodySource {
   readonly #idleMs: number | null;
   readonly #idleTimeout = new IdleTimeout();
   #pending: Promise<ChunkResult> | null;
-  readonly #isStored: boolean;
+  readonly isStored: boolean;
   readonly #hold: TransferHold | undefined;
   #buffer: ArrayBuffer | null = null;
   #receivedBytes = 0;
@@ -43,7 +43,7 @@ export class BodySource {
   #unread: Uint8Array | null = null;
 
   constructor({ body, lengthBytes, first, idleMs, isStored = false }: BodySourceOptions) {
-    this.#isStored = isStored;
+    this.isStored = isStored;
     this.#hold = isStored ? holdOf(body) : undefined;
     this.#reader = first?.reader ?? body.getReader({ mode: 'byob' });
     this.#pending = first?.read ?? null;
@@ -95,7 +95,7 @@ export class BodySource {
     // A body of unknown length may be a stream of small events that stays open for hours.
     this.#buffer ??= new ArrayBuffer(Math.min(Math.max(left, PIECE_BYTES_MIN), PIECE_BYTES_MAX));
     const view = new Uint8Array(this.#buffer);
-    return this.#isStored && left > 0
+    return this.isStored && left > 0
       ? this.#reader.readAtLeast(Math.min(left, view.byteLength), view)
       : this.#reader.read(view);
   }

@@ -6,12 +6,16 @@ import type { BodySource } from './body-source.ts';
 
 export const WRITE_BYTES_MAX = 131_072;
 
+/** Why a body broke off, if the client is not the cause. */
+export type Truncation = 'origin-aborted' | 'origin-silent' | 'cache-aborted';
+
 export interface Client {
   readonly executionCtx: ExecutionContext;
   /** Aborts when the client disconnects. This is the only indication if the response was never read. */
   readonly signal: AbortSignal;
   /** From the pool's timeouts. */
   readonly idleMs: number;
+  onTruncated(cause: Truncation): void;
 }
 
 /** How long a shard may be silent while it sends a body. */
@@ -25,11 +29,13 @@ export class Download {
   onBreak = (): void => {};
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #client: ClientWriter;
+  readonly #recipient: Client;
   #isBroken = false;
 
   constructor(client: Client, lengthBytes: number | null) {
     const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
     this.readable = pipe.readable;
+    this.#recipient = client;
     this.#writer = pipe.writable.getWriter();
     this.#client = new ClientWriter(this.#writer, client.idleMs);
     const leave = () => this.abort('the client has disconnected');
@@ -55,7 +61,7 @@ export class Download {
     this.onBreak = () => source.cancel();
     for (let left = bytes; left > 0 && !this.#isBroken; ) {
       const piece = await source.next();
-      if (piece.type === 'cut') this.abort(piece.reason);
+      if (piece.type === 'cut') this.truncate(source.isStored ? 'cache-aborted' : piece.reason);
       if (piece.type !== 'bytes') break;
       await this.write(piece.bytes.subarray(0, left));
       left -= piece.bytes.byteLength;
@@ -66,6 +72,12 @@ export class Download {
 
   async close(): Promise<void> {
     if (!this.#isBroken) await this.#client.close().catch(this.#fail);
+  }
+
+  /** Aborts the response because its source has failed, and reports that unless the client had left already. */
+  truncate(cause: Truncation): void {
+    if (!this.#isBroken) this.#recipient.onTruncated(cause);
+    this.abort(cause);
   }
 
   /** Fails the client's stream, so that a truncated response never looks complete. */

@@ -6,8 +6,9 @@ import type { Client } from './download.ts';
 
 export function pipeBody(
   { body, lengthBytes, onEnd }: Pick<RelayOptions, 'body' | 'lengthBytes' | 'onEnd'>,
-  { executionCtx, signal }: Client,
+  client: Client,
 ): ReadableStream<Uint8Array> {
+  const { executionCtx, signal } = client;
   const { readable, writable } =
     lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
   const onBroken = async (error: unknown): Promise<void> => {
@@ -15,6 +16,7 @@ export function pipeBody(
     // own, and also when the response is aborted here.
     await sleep(0);
     const reason = isFromOutside(error) && !signal.aborted ? 'origin-aborted' : 'client-left';
+    if (reason === 'origin-aborted') client.onTruncated(reason);
     writable.abort(new Error(`Response body aborted: ${reason}`)).catch(() => {});
     await onEnd({ type: 'cut', reason });
   };

@@ -48,7 +48,7 @@ async function relay({ onEnd }: RelayOptions, source: BodySource, download: Down
     const piece = await source.next();
     if (download.isBroken) break;
     if (piece.type === 'cut') {
-      download.abort(piece.reason);
+      download.truncate(piece.reason);
       return onEnd(piece);
     }
     if (piece.type === 'end') {

@@ -87,7 +87,7 @@ export async function relayFill(
     const end = await receive();
     if (end === null) return false;
     if (end.type === 'cut') {
-      if (!isTakenOver()) body.truncate();
+      if (!isTakenOver()) body.truncate(end.reason === 'origin-silent');
       source.cancel();
     }
     // The fill starts before the client's stream ends, so that the client's next request finds it.

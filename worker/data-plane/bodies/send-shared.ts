@@ -82,7 +82,8 @@ export async function sendShared(
     await download.finishFrom(resumed.source, endsAt - reader.at);
     resumed.done();
   } catch (error) {
-    download.abort(String(error));
+    console.error('roundel: cannot send a coalesced response', error);
+    download.truncate('cache-aborted');
   }
 }
 
@@ -132,7 +133,7 @@ async function sendBuffered(
         reader.at += piece.byteLength;
         await download.write(copy.subarray(0, piece.byteLength), () => body.isBlockedBy(reader));
         onTaken();
-      } else if (body.end === 'cut') download.abort("the origin's response was incomplete");
+      } else if (body.end === 'cut') download.truncate(body.wasSilent ? 'origin-silent' : 'origin-aborted');
       else if (body.isLost(now())) takeOver(body, client, now);
       else await waitForMore();
     }

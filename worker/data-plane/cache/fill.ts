@@ -23,6 +23,7 @@ import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { BodyEnd, BufferOptions } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
+import { recordOutgrown } from '../diagnostics/diagnose-request.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheForward, CacheResult, PartialEntry } from './cache-result.ts';
 import { holdBackgroundLease, holdsLease, releaseLease, reportProgress } from './lease.ts';
@@ -76,7 +77,8 @@ export function planFill(
   const keep = bufferOptionsFor(ctx, origin, {
     share: (body) => shareFill(ctx, plan, body),
     onProgress: reportProgress(ctx, key, token),
-    onCopyDropped(isUnshareable) {
+    onCopyDropped(isUnshareable, reason) {
+      if (origin.response.bodyBytes === null) recordOutgrown(ctx, reason);
       if (isUnshareable) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
       abandonFill(ctx, { key, lease: token }, plan.superseding !== 'unaffected');
     },
@@ -86,7 +88,7 @@ export function planFill(
 
 interface Sharing extends Pick<BufferOptions, 'share' | 'onProgress'> {
   /** `isUnshareable`: further requests should not wait for each other's fetches. */
-  onCopyDropped(isUnshareable: boolean): void;
+  onCopyDropped(isUnshareable: boolean, reason: 'too-large' | 'no-memory'): void;
 }
 
 /**
@@ -114,7 +116,7 @@ export function bufferOptionsFor(
     onProgress: sharing.onProgress,
     onCopyDropped(reason) {
       if (reason === 'no-memory' && hasMemory) edge.telemetry.recordNoMemory(executionCtx);
-      sharing.onCopyDropped(reason === 'too-large' || !isShared);
+      sharing.onCopyDropped(reason === 'too-large' || !isShared, reason);
     },
   };
 }

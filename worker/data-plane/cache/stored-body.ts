@@ -73,7 +73,7 @@ export function storedBody(
     const limit = start + bytes < lengthBytes ? bytes : undefined;
     client.executionCtx.waitUntil(
       source.skip(start).then((isLongEnough) => {
-        if (!isLongEnough) download.abort('the stored body is incomplete');
+        if (!isLongEnough) download.truncate('cache-aborted');
         return download.finishFrom(source, limit);
       }),
     );
@@ -115,7 +115,7 @@ export function multipartBody(
         await download.write(piece, () => memory?.pressure === 'full');
       await download.close();
     } catch {
-      download.abort('the stored body is incomplete');
+      download.truncate('cache-aborted');
     }
   };
   client.executionCtx.waitUntil(memory === null ? send() : holdMemory(memory, send));

@@ -3,9 +3,11 @@
 // for all others it is null.
 
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
+import type { MissDiagnosis } from '../../../core/cache/diagnose-miss.ts';
 import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
+import { notCachedRequest } from '../../../core/metrics/traffic-reports.ts';
 import type { KeptExplanation } from '../../../durable-objects/interfaces/telemetry.ts';
 import type { EdgeSnapshot } from '../../isolate/edge-snapshot.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -138,7 +140,11 @@ export class DecisionRecord implements ChoiceRecord {
   }
 
   /** Call when the response is decided. */
-  explanation({ status, headers }: Pick<Response, 'status' | 'headers'>, endedAt: number): KeptExplanation {
+  explanation(
+    { status, headers }: Pick<Response, 'status' | 'headers'>,
+    notCached: MissDiagnosis | null,
+    endedAt: number,
+  ): KeptExplanation {
     const [first, ...laterChoices] = this.#choices;
     const { id, source } = this;
     const explanation: Explanation = {
@@ -157,6 +163,7 @@ export class DecisionRecord implements ChoiceRecord {
       status,
       error: this.#error,
       cacheStatus: headers.get('cache-status'),
+      ...(notCached && { notCached: notCachedRequest(notCached, endedAt) }),
       tookMs: endedAt - this.#startedAt,
     };
     return { id, source, route: this.#explained.route, text: JSON.stringify(explanation) };

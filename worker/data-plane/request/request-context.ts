@@ -3,6 +3,7 @@
 // `RequestState` is its mutable part, which the steps fill in for the final response, metrics and logs.
 
 import { type KeyedUrl, keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
+import type { MissDiagnosis } from '../../../core/cache/diagnose-miss.ts';
 import { withFallback } from '../../../core/cache/fallback.ts';
 import { type Credentials, credentialsOf } from '../../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
@@ -221,7 +222,10 @@ export class RequestContext {
    * or explanation.
    */
   forCache(edit = (fields: Fields) => fields): RequestContext {
-    const background = new RequestContext({ ...this, state: { ...this.state, record: null } });
+    const background = new RequestContext({
+      ...this,
+      state: { ...this.state, record: null, isBackground: true },
+    });
     background.#ownFields = edit(withoutRange(withoutConditions(this.#ownFields)));
     background.#fields = edit(withoutRange(withoutConditions(this.fields)));
     background.#splitPool = this.splitPool;
@@ -282,6 +286,10 @@ export interface RequestState {
   ctx: RequestContext | null;
   /** The stored response that is served, or that is stored because of it; null if there is none. */
   stored: StoredResponse | null;
+  /** Why the response is not cached; null for a hit, and for an ordinary miss. */
+  notCached: MissDiagnosis | null;
+  /** The response is fetched for the cache, and no client gets it. */
+  readonly isBackground: boolean;
   /** Null if no rules apply to the request and the route has no error pages. */
   ruled: ResponseFinalizer | null;
   /** null on a route without `cors`. */

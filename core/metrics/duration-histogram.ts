@@ -26,7 +26,7 @@ export function addDuration(histogram: DurationHistogram, durationMs: number, we
   histogram.set(bucket, (histogram.get(bucket) ?? 0) + weight);
 }
 
-export function addHistogram(into: DurationHistogram, from: DurationHistogram): void {
+export function addHistogram(into: DurationHistogram, from: Iterable<readonly [number, number]>): void {
   for (const [bucket, weight] of from) into.set(bucket, (into.get(bucket) ?? 0) + weight);
 }
 

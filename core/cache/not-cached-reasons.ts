@@ -1,0 +1,123 @@
+// The reasons why a response is not cached, each with its cause and remedy in the operator's words. Most reasons are
+// the `detail` of Cache-Status. diagnose-miss.ts decides which one applies to a request.
+
+type Advice = readonly [cause: string, remedy: string];
+
+const SEND_TTL = 'Send `Cache-Control: max-age=N` from the origin';
+const IF_PUBLIC = 'If the response is the same for everyone,';
+
+const ADVICE = {
+  'route-off': ['The route has no cache.', 'Set `cache.enabled` on the route.'],
+  'no-freshness': ['The response has no TTL.', `${SEND_TTL}, or set \`cache.defaultTtlSeconds\`.`],
+  'always-revalidated': [
+    'The response is stored without a TTL, so every request revalidates it at the origin.',
+    `${SEND_TTL}. Or set \`cache.defaultTtlSeconds\`, or \`cache.minTtlSeconds\` to override \`max-age=0\`.`,
+  ],
+  'no-cache': [
+    'The origin demands revalidation for every request.',
+    'Replace `no-cache` with `max-age=N`, or send `CDN-Cache-Control: max-age=N`, which browsers ignore.',
+  ],
+  'stale-on-arrival': [
+    'The TTL had run out when the response arrived.',
+    "Check the origin's clock, and the `Age` that a cache behind Roundel adds.",
+  ],
+  'no-store': [
+    'The origin forbids storing the response.',
+    `${IF_PUBLIC} replace \`no-store\` with \`max-age=N\`.`,
+  ],
+  private: ['The origin marks the response as private.', `${IF_PUBLIC} replace \`private\` with \`public\`.`],
+  'set-cookie': [
+    'The response sets a cookie.',
+    `${IF_PUBLIC} stop setting the cookie there, or set \`cache.setCookie\` to \`strip\`.`,
+  ],
+  cookie: [
+    'The request had cookies, and the origin did not state that the response is for everyone.',
+    `Remove cookies that the origin ignores with \`request.removeCookies\`. ${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
+  ],
+  credentials: [
+    'The request had an API key, a token or a URL signature.',
+    `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`, or set \`cache.shareWithCredentials\`.`,
+  ],
+  authorization: [
+    'The request had an Authorization header.',
+    `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
+  ],
+  vary: [
+    'The response varies by request headers, and no stored variant matched.',
+    'Remove headers with many values, such as `Cookie` and `User-Agent`, from `Vary` unless the response depends on them.',
+  ],
+  'vary-star': ['The response varies by everything.', 'Name the request headers in `Vary`, or remove it.'],
+  'vary-undecodable': [
+    'A request header that selects the variant is not valid UTF-8.',
+    'Nothing to do: only such requests are affected.',
+  ],
+  'fields-undecodable': ['A response header is not valid UTF-8.', 'Encode its value at the origin.'],
+  status: [
+    'Responses with this status are not cached by default.',
+    'To cache them, set `cache.statusTtlSeconds`.',
+  ],
+  'status-not-understood': [
+    'The response has `must-understand` and a status that Roundel does not know.',
+    'Remove `must-understand`.',
+  ],
+  redirect: [
+    'The response is a redirect, and the cache key drops or reorders query parameters of this URL.',
+    'Remove the parameters with `request.removeQuery` instead of `cache.key.query`.',
+  ],
+  'error-to-odd-request': [
+    'The response is an error, and the request had unusual headers.',
+    'Nothing to do: other clients must not get this error.',
+  ],
+  'event-stream': ['The response is an event stream without a TTL.', 'Nothing to do: events are live.'],
+  'too-large': ['The body exceeds `cache.maxObjectBytes`.', 'Raise `cache.maxObjectBytes`, up to 25 MiB.'],
+  'too-many-tags': ['The response has too many cache tags.', 'Send fewer or shorter tags.'],
+  'no-memory': [
+    'The body did not fit in the memory budget.',
+    'Lower `cache.maxObjectBytes`, so that large downloads are not buffered.',
+  ],
+  'first-request': [
+    'The route stores a response only on the second request for its URL.',
+    'Turn off `cache.storeOnSecondRequest` to store it at once.',
+  ],
+  'platform-cache': [
+    "The response came from Cloudflare's own cache.",
+    "Add a cache rule that bypasses Cloudflare's cache for the origin's host.",
+  ],
+  range: [
+    'The response is specific to the requested range.',
+    'Nothing to do: only such requests are affected.',
+  ],
+  'content-range': [
+    'The partial response is inconsistent, or lacks the total length.',
+    'Send one range with the total length in `Content-Range`.',
+  ],
+  head: ['The response to HEAD has no body to store.', 'Test with GET: `curl -i`, not `curl -I`.'],
+  'request-no-store': [
+    'The client forbids storing the response.',
+    'Set `cache.requestDirectives` to `false` to ignore such demands.',
+  ],
+  'request-no-cache': [
+    'The client demands a fresher response, as a browser does on reload.',
+    'Set `cache.requestDirectives` to `false` to ignore such demands.',
+  ],
+  'request-body': ['The request has a body.', 'Send GET requests without a body.'],
+  precondition: [
+    'The request has `If-Match` or `If-Unmodified-Since`.',
+    'Nothing to do: only the origin can evaluate these.',
+  ],
+  'ambiguous-path': ['Servers disagree on what the path means.', 'Link to the normalized path.'],
+  'shard-unavailable': ['The cache shard did not respond.', 'Run `roundel status`.'],
+  'unreadable-entry': ['The stored response cannot be read.', 'Purge the URL.'],
+} as const satisfies Record<string, Advice>;
+
+export type NotCachedReason = keyof typeof ADVICE;
+
+export const NOT_CACHED_REASONS = Object.keys(ADVICE) as readonly NotCachedReason[];
+
+export const isNotCachedReason = (text: string): text is NotCachedReason => Object.hasOwn(ADVICE, text);
+
+/** Another release may have counted a reason that this one does not know. */
+export function adviceFor(reason: string): { readonly cause: string; readonly remedy: string } {
+  const [cause, remedy] = isNotCachedReason(reason) ? ADVICE[reason] : [reason, ''];
+  return { cause, remedy };
+}

@@ -1,0 +1,102 @@
+// Turns a summary of recent traffic into the admin API's reports: what fails, what is slow, and what is not cached.
+import type { NotCachedCounts, NotCachedReport, Traffic, UrlTraffic } from '../api/diagnostics.ts';
+import type { Explained } from '../api/explain.ts';
+import type { Stats } from '../api/telemetry.ts';
+import type { MissDiagnosis } from '../cache/diagnose-miss.ts';
+import { adviceFor } from '../cache/not-cached-reasons.ts';
+import { quantileMs } from './duration-histogram.ts';
+import {
+  notCachedOf,
+  RANKINGS,
+  type ReasonCount,
+  type TrafficSummary,
+  type UrlCounts,
+} from './traffic-summary.ts';
+
+export interface RecentTraffic {
+  /** Epoch ms; null if nothing was counted. */
+  readonly since: number | null;
+  readonly summary: TrafficSummary;
+}
+
+/** A body may break off after the period in which its request was counted. */
+const requestsOf = ({ requests, failed }: Pick<UrlCounts, 'requests' | 'failed'>) =>
+  Math.max(requests, failed);
+
+function urlTrafficOf(counts: UrlCounts): UrlTraffic {
+  const { route, url, failed, maxMs } = counts;
+  return {
+    route,
+    url,
+    requests: requestsOf(counts),
+    failed,
+    meanMs: Math.round(RANKINGS.meanMs(counts)),
+    maxMs,
+  };
+}
+
+export function trafficReport({ since, summary }: RecentTraffic, limit: number): Traffic {
+  return {
+    since,
+    routes: summary.routes
+      .map((counts) => ({
+        route: counts.route,
+        requests: requestsOf(counts),
+        failed: counts.failed,
+        p50Ms: quantileMs(counts.durations, 0.5),
+        p99Ms: quantileMs(counts.durations, 0.99),
+      }))
+      .sort((a, b) => b.failed - a.failed || b.requests - a.requests),
+    failingUrls: summary.top(RANKINGS.failed, limit).map(urlTrafficOf),
+    slowUrls: summary.top(RANKINGS.meanMs, limit).map(urlTrafficOf),
+    failures: summary.failures.slice(0, limit),
+  };
+}
+
+function withAdvice(reasons: readonly ReasonCount[]): NotCachedCounts {
+  return reasons
+    .map((count) => ({ ...count, ...adviceFor(count.reason) }))
+    .sort((a, b) => b.requests - a.requests);
+}
+
+export function notCachedRequest(diagnosis: MissDiagnosis, at: number): NonNullable<Explained['notCached']> {
+  return { scope: 'request', reasons: withAdvice([{ ...diagnosis, requests: 1, lastAt: at }]) };
+}
+
+export function notCachedReport({ since, summary }: RecentTraffic): NotCachedReport {
+  return {
+    since,
+    routes: summary.routes
+      .filter(({ reasons }) => reasons.length > 0)
+      .sort((a, b) => notCachedOf(b) - notCachedOf(a))
+      .map(({ route, reasons }) => ({ route, reasons: withAdvice(reasons) })),
+    urls: summary
+      .top(RANKINGS.notCached, NOT_CACHED_URLS_MAX)
+      .map(({ route, url, reasons }) => ({ route, url, reasons: withAdvice(reasons) })),
+  };
+}
+
+const NOT_CACHED_URLS_MAX = 200;
+const FAILING_MAX = 3;
+const FAILURES_MIN = 5;
+const STILL_FAILING_MS = 60_000;
+/** Among many URLs, some reach a low error ratio by chance. */
+const URL_ERROR_RATIO_MAX = 0.25;
+const ROUTE_ERROR_RATIO_MAX = 0.05;
+
+/** The URLs and routes that keep failing. A route is left out if one of its URLs accounts for most of its failures. */
+export function keepFailing({ since, summary }: RecentTraffic, nowMs: number): NonNullable<Stats['failing']> {
+  if (since === null) return [];
+  const above = (ratio: number) => (counts: Pick<UrlCounts, 'requests' | 'failed' | 'lastFailedAt'>) =>
+    counts.failed >= FAILURES_MIN &&
+    counts.failed > ratio * counts.requests &&
+    Math.abs(nowMs - counts.lastFailedAt) <= STILL_FAILING_MS;
+  const urls = summary.urls.filter(above(URL_ERROR_RATIO_MAX));
+  const routes = summary.routes
+    .filter(above(ROUTE_ERROR_RATIO_MAX))
+    .filter(({ route, failed }) => !urls.some((one) => one.route === route && 2 * one.failed > failed));
+  return [...routes.map((one) => ({ ...one, url: null })), ...urls]
+    .sort((a, b) => b.failed - a.failed)
+    .slice(0, FAILING_MAX)
+    .map((one) => ({ route: one.route, url: one.url, requests: requestsOf(one), failed: one.failed, since }));
+}

@@ -1,0 +1,202 @@
+// What failed, what was slow and what was not cached, by route and by URL, in bounded memory. An isolate fills a
+// summary for each telemetry batch, and the Telemetry object merges them. When there are too many URLs, only those that
+// lead a ranking are kept, so the counts of the others begin again.
+import type { RequestLine } from '../api/diagnostics.ts';
+import { OTHER } from './configured-names.ts';
+import { addDuration, addHistogram, type DurationHistogram } from './duration-histogram.ts';
+import { boundedName } from './heavy-hitters.ts';
+
+export interface ReasonCount {
+  readonly reason: string;
+  requests: number;
+  /** Epoch ms. */
+  lastAt: number;
+  /** That of the latest request. */
+  header: string | null;
+}
+
+interface Counts {
+  readonly route: string;
+  requests: number;
+  failed: number;
+  /** Epoch ms; 0 if nothing failed. */
+  lastFailedAt: number;
+  reasons: ReasonCount[];
+}
+
+export interface UrlCounts extends Counts {
+  readonly url: string;
+  totalMs: number;
+  maxMs: number;
+}
+
+export interface RouteCounts extends Counts {
+  readonly durations: DurationHistogram;
+}
+
+/** A summary as it is sent and stored. */
+export interface SummaryData {
+  readonly routes: readonly (Counts & { readonly durations: readonly (readonly [number, number])[] })[];
+  readonly urls: readonly UrlCounts[];
+  /** The oldest first. */
+  readonly failures: readonly RequestLine[];
+}
+
+const ROUTES_MAX = 500;
+const URLS_MAX = 1_000;
+/** The length of each ranking, and of the list of failures. */
+export const RANKED_MAX = 50;
+const URL_REASONS_MAX = 3;
+const ROUTE_REASONS_MAX = 8;
+
+export const notCachedOf = ({ reasons }: Pick<Counts, 'reasons'>): number =>
+  reasons.reduce((sum, { requests }) => sum + requests, 0);
+
+/** The total time keeps the request counts of busy URLs, so that their error ratios are right when they begin to fail. */
+export const RANKINGS = {
+  failed: ({ failed }: UrlCounts) => failed,
+  meanMs: ({ totalMs, requests }: UrlCounts) => totalMs / Math.max(1, requests),
+  totalMs: ({ totalMs }: UrlCounts) => totalMs,
+  notCached: notCachedOf,
+} as const;
+
+export class TrafficSummary {
+  readonly #routes = new Map<string, RouteCounts>();
+  /** Keyed by route and URL. */
+  #urls = new Map<string, UrlCounts>();
+  #failures: RequestLine[] = [];
+
+  get isEmpty(): boolean {
+    return this.#routes.size + this.#urls.size === 0;
+  }
+
+  get routes(): RouteCounts[] {
+    return [...this.#routes.values()];
+  }
+
+  get urls(): UrlCounts[] {
+    return [...this.#urls.values()];
+  }
+
+  /** The newest first. */
+  get failures(): RequestLine[] {
+    return this.#failures.slice(-RANKED_MAX).reverse();
+  }
+
+  /** `durationsMs` is a sample of the `count` requests. */
+  addRouteRequests(route: string, count: number, durationsMs: readonly number[]): void {
+    const counts = this.#routeCounts(route);
+    counts.requests += count;
+    for (const durationMs of durationsMs)
+      addDuration(counts.durations, durationMs, count / durationsMs.length);
+  }
+
+  /** O(1), amortized. */
+  addUrlRequest(route: string, url: string, durationMs: number): void {
+    const counts = this.#urlCounts(route, url);
+    counts.requests++;
+    counts.totalMs += durationMs;
+    counts.maxMs = Math.max(counts.maxMs, durationMs);
+  }
+
+  addFailure(line: RequestLine): void {
+    for (const counts of [this.#routeCounts(line.route), this.#urlCounts(line.route, line.url)]) {
+      counts.failed++;
+      counts.lastFailedAt = line.at;
+    }
+    if (this.#failures.push(line) >= 2 * RANKED_MAX) this.#failures = this.#failures.slice(-RANKED_MAX);
+  }
+
+  addNotCached(route: string, url: string, count: ReasonCount): void {
+    addReason(this.#routeCounts(route), count, ROUTE_REASONS_MAX);
+    addReason(this.#urlCounts(route, url), count, URL_REASONS_MAX);
+  }
+
+  /** `other` must not be older than this summary. O(its size). */
+  merge(other: SummaryData): void {
+    for (const one of other.routes) {
+      const counts = this.#routeCounts(one.route);
+      addCounts(counts, one, ROUTE_REASONS_MAX);
+      addHistogram(counts.durations, one.durations);
+    }
+    for (const one of other.urls) {
+      const counts = this.#urlCounts(one.route, one.url);
+      addCounts(counts, one, URL_REASONS_MAX);
+      counts.totalMs += one.totalMs;
+      counts.maxMs = Math.max(counts.maxMs, one.maxMs);
+    }
+    this.#failures = [...this.#failures, ...other.failures].slice(-RANKED_MAX);
+  }
+
+  /** The URLs with the highest score above 0, in descending order. */
+  top(scoreOf: (counts: UrlCounts) => number, limit: number): UrlCounts[] {
+    return this.urls
+      .filter((counts) => scoreOf(counts) > 0)
+      .sort((a, b) => scoreOf(b) - scoreOf(a))
+      .slice(0, limit);
+  }
+
+  /** Has only the URLs that lead a ranking. It shares objects with this summary. */
+  data(): SummaryData {
+    const rounded = (weight: number) => Math.round(weight * 100) / 100;
+    return {
+      routes: this.routes.map((one) => ({
+        ...one,
+        durations: [...one.durations].map(([bucket, weight]) => [bucket, rounded(weight)]),
+      })),
+      urls: this.#leaders(RANKED_MAX),
+      failures: this.#failures.slice(-RANKED_MAX),
+    };
+  }
+
+  #leaders(limit: number): UrlCounts[] {
+    if (this.#urls.size <= limit) return this.urls;
+    return [...new Set(Object.values(RANKINGS).flatMap((scoreOf) => this.top(scoreOf, limit)))];
+  }
+
+  #routeCounts(name: string): RouteCounts {
+    const route = this.#routes.size < ROUTES_MAX || this.#routes.has(name) ? name : OTHER;
+    let counts = this.#routes.get(route);
+    if (counts === undefined) {
+      counts = { route, requests: 0, failed: 0, lastFailedAt: 0, reasons: [], durations: new Map() };
+      this.#routes.set(route, counts);
+    }
+    return counts;
+  }
+
+  #urlCounts(route: string, fullUrl: string): UrlCounts {
+    const url = boundedName(fullUrl);
+    const key = `${route} ${url}`;
+    let counts = this.#urls.get(key);
+    if (counts !== undefined) return counts;
+    if (this.#urls.size >= URLS_MAX) {
+      const kept = new Set(this.#leaders(2 * RANKED_MAX));
+      this.#urls = new Map([...this.#urls].filter(([, one]) => kept.has(one)));
+    }
+    counts = { route, url, requests: 0, failed: 0, lastFailedAt: 0, reasons: [], totalMs: 0, maxMs: 0 };
+    this.#urls.set(key, counts);
+    return counts;
+  }
+}
+
+function addCounts(into: Counts, from: Counts, reasonsMax: number): void {
+  into.requests += from.requests;
+  into.failed += from.failed;
+  into.lastFailedAt = Math.max(into.lastFailedAt, from.lastFailedAt);
+  for (const reason of from.reasons) addReason(into, reason, reasonsMax);
+}
+
+/** Beyond `max`, a new reason replaces the rarest, so that the latest is always known. */
+function addReason(counts: Counts, added: ReasonCount, max: number): void {
+  const known = counts.reasons.find(({ reason }) => reason === added.reason);
+  if (known === undefined) {
+    counts.reasons = [
+      ...counts.reasons.sort((a, b) => b.requests - a.requests).slice(0, max - 1),
+      { ...added },
+    ];
+    return;
+  }
+  known.requests += added.requests;
+  known.lastAt = added.lastAt;
+  known.header = added.header;
+}

@@ -1,0 +1,79 @@
+// The CLI's commands that show what fails and what is slow: traffic and tail.
+import type { RequestLine, Traffic, UrlTraffic } from '../../core/api/diagnostics.ts';
+import type { TailFilter } from '../../core/metrics/tail-filter.ts';
+import { counted, plain } from '../../core/text/plain-text.ts';
+import { sleep } from '../../runtime/waiting.ts';
+import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { type Output, show } from './inspect.ts';
+import { clockTime, percent, table } from './tables.ts';
+
+export async function showTraffic(
+  api: ApiClient,
+  output: Output,
+  { minutes, limit }: { readonly minutes: number; readonly limit: number },
+): Promise<void> {
+  show(output, await api.traffic({ minutes, limit }), (traffic) => trafficText(traffic, Date.now()));
+}
+
+const routeName = (route: string): string => route || '(no route)';
+
+function trafficText({ since, routes, failingUrls, slowUrls, failures }: Traffic, nowMs: number): string {
+  if (since === null) return 'No recent requests.\n';
+  const failedCell = ({ failed, requests }: Pick<UrlTraffic, 'failed' | 'requests'>) =>
+    failed === 0 ? 0 : `${failed} (${percent(failed / requests)})`;
+  const urls = (head: string, all: readonly UrlTraffic[]) =>
+    all.length > 0 &&
+    table(
+      [head, 'route', 'requests', 'failed', 'mean ms', 'max ms'],
+      all.map((one) => [one.url, routeName(one.route), one.requests, failedCell(one), one.meanMs, one.maxMs]),
+    );
+  return [
+    `Since ${clockTime(since, nowMs)}\n`,
+    table(
+      ['route', 'requests', 'failed', 'p50 ms', 'p99 ms'],
+      routes.map((one) => [routeName(one.route), one.requests, failedCell(one), one.p50Ms, one.p99Ms]),
+    ),
+    urls('failing URL', failingUrls),
+    urls('slowest URL', slowUrls),
+    failures.length > 0 && `latest failures\n${failures.map((line) => requestText(line, nowMs)).join('')}`,
+  ]
+    .filter((part) => part !== false)
+    .join('\n');
+}
+
+function requestText(line: RequestLine, nowMs: number): string {
+  const { at, status, method, url, durationMs, route, pool, backend, cache, notCached, error } = line;
+  const parts = [
+    clockTime(at, nowMs),
+    `${status} ${method} ${url}`,
+    `${Math.round(durationMs)} ms`,
+    route !== '' && `route=${route}`,
+    backend !== '' && `backend=${pool}/${backend}`,
+    cache !== 'none' && `cache=${cache}`,
+    notCached !== null && `not-cached=${notCached}`,
+    error !== null && `${error.code}: ${error.detail}`,
+  ];
+  return `${parts.flatMap((part) => (part === false ? [] : plain(part))).join('  ')}\n`;
+}
+
+const POLL_MS = 1_000;
+
+/** Never ends, unless the edge refuses the tail. Notices go to standard error, so that the output is only requests. */
+export async function showTail(api: ApiClient, output: Output, filter: TailFilter): Promise<never> {
+  const notice = (text: string) => process.stderr.write(`${text}\n`);
+  let { cursor } = await api.tail(filter);
+  notice('Waiting for requests. Press Ctrl-C to stop.');
+  for (let isDown = false; ; await sleep(POLL_MS)) {
+    const tail = await api.tail({ ...filter, after: cursor }).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status < 500) throw error;
+      // An operator watches a tail during an incident, when the edge may restart.
+      if (!isDown) notice('The edge does not respond; retrying. Requests in the meantime may be missing.');
+      return null;
+    });
+    isDown = tail === null;
+    if (tail === null) continue;
+    cursor = tail.cursor;
+    for (const line of tail.requests) show(output, line, () => requestText(line, Date.now()));
+    if (tail.skipped > 0) notice(`Skipped ${counted(tail.skipped, 'request')}. Use a filter to see fewer.`);
+  }
+}

@@ -1,0 +1,116 @@
+// Tells telemetry what an operator needs to diagnose a request: its URL, why it failed, and why its response is not
+// cached. A body may break off or outgrow the cache after the request was counted, so those are reported separately.
+import { redactQueryValues } from '../../../core/access-log/access-line.ts';
+import type { RequestLine } from '../../../core/api/diagnostics.ts';
+import { diagnoseMiss, type MissSeen } from '../../../core/cache/diagnose-miss.ts';
+import { boundedName } from '../../../core/metrics/heavy-hitters.ts';
+import { urlOf } from '../../../core/sharding/entry-key.ts';
+import type { Edge } from '../../isolate/edge.ts';
+import type { Truncation } from '../bodies/download.ts';
+import type { EdgeError } from '../request/edge-error.ts';
+import { type RequestContext, type RequestState, requestIdOf } from '../request/request-context.ts';
+
+interface Diagnosed {
+  readonly request: Request;
+  readonly url: string;
+  readonly edge: Edge;
+  readonly startedAt: number;
+  readonly state: RequestState;
+}
+
+const DETAIL_CHARACTERS_MAX = 300;
+const METHOD_CHARACTERS_MAX = 20;
+
+/** Costs almost nothing for a cache hit, unless a tail is open. */
+export function diagnoseRequest(seen: Diagnosed, status: number, error: EdgeError | null, at: number): void {
+  const { state, edge } = seen;
+  const { diagnostics } = edge.telemetry;
+  const isFailed = status >= 500;
+  const isCounted = isFailed || state.attempts > 0;
+  if (!isCounted && !diagnostics.tail.wantsRequests) return;
+  const line = lineOf(seen, status, error ?? (isFailed ? causeOfStatus(state, status) : null), at);
+  if (isCounted) diagnostics.request(line);
+  if (state.notCached !== null) diagnostics.notCached(line, state.notCached);
+  if (diagnostics.tail.wantsRequests) diagnostics.tail.add(line, isFailed);
+}
+
+function causeOfStatus({ attempts, cache }: RequestState, status: number): NonNullable<RequestLine['error']> {
+  if (attempts > 0) return { code: 'origin-error', detail: `The backend responded with status ${status}` };
+  if (cache === 'none')
+    return { code: 'fixed-response', detail: `The route's fixed response has status ${status}` };
+  return { code: 'cached-error', detail: `The cached response has status ${status}` };
+}
+
+/** Notes why the response to a miss is not cached. `diagnoseRequest` counts it. */
+export function noteMiss(ctx: RequestContext, seen: Omit<MissSeen, 'request'>): void {
+  if (ctx.state.cache === 'method') return;
+  const request = { fields: ctx.fields, credentials: ctx.credentials };
+  ctx.state.notCached = diagnoseMiss({ ...seen, request }, ctx.route.cache);
+}
+
+/** For a body of unknown length, which has outgrown a limit after the response began. */
+export function recordOutgrown(ctx: RequestContext, reason: 'too-large' | 'no-memory'): void {
+  const { state, edge, executionCtx } = ctx;
+  if (state.isBackground || state.notCached !== null) return;
+  const seen = { at: edge.now(), route: state.route, url: urlNameOf(ctx), cache: state.cache };
+  edge.telemetry.diagnostics.notCached(seen, { reason, header: null });
+  edge.telemetry.scheduleFlush(executionCtx);
+}
+
+const TRUNCATIONS: Readonly<Record<Truncation, (source: string) => string>> = {
+  'origin-aborted': (source) => `${source} closed the connection before the end of the response body`,
+  'origin-silent': (source) => `${source} stopped sending the response body for longer than timeouts.idleMs`,
+  'cache-aborted': () => 'The cache could not deliver the whole response body',
+};
+
+/** Counts a response whose body broke off, through no fault of the client. */
+export function recordTruncated(ctx: RequestContext, status: number, code: Truncation): void {
+  const { request, state, edge, executionCtx, startedAt } = ctx;
+  // A 5xx response is counted as a failure already.
+  if (state.isBackground || status >= 500) return;
+  const at = edge.now();
+  const source = state.backend === '' ? 'The backend' : `Backend ${state.pool}/${state.backend}`;
+  const detail = TRUNCATIONS[code](source);
+  const id = requestIdOf(edge, state);
+  const line = lineOf({ request, url: '', edge, startedAt, state }, status, { code, detail }, at);
+  edge.telemetry.diagnostics.truncated(line, code);
+  edge.telemetry.failure({ at, id, route: state.route, code, detail }, executionCtx);
+}
+
+function lineOf(
+  { request, url, edge, startedAt, state }: Diagnosed,
+  status: number,
+  error: RequestLine['error'],
+  at: number,
+): RequestLine {
+  const { ctx, route, pool, backend, cache } = state;
+  return {
+    at,
+    id: state.id,
+    method: (ctx?.method ?? request.method).slice(0, METHOD_CHARACTERS_MAX),
+    url: ctx === null ? redactedUrl(url, edge) : urlNameOf(ctx),
+    status,
+    durationMs: at - startedAt,
+    route,
+    pool,
+    backend,
+    cache,
+    notCached: state.notCached?.reason ?? null,
+    // A detail may quote the URL.
+    error: error && {
+      code: error.code,
+      detail: error.detail.slice(0, DETAIL_CHARACTERS_MAX).replace(/\?\S+/g, '?…'),
+    },
+  };
+}
+
+/** On a cached route, the URL is spelled as in the list of top URLs. */
+function urlNameOf(ctx: RequestContext): string {
+  const { cache } = ctx.state;
+  const isKeyed = cache !== 'none' && cache !== 'method';
+  return redactedUrl(isKeyed ? urlOf(ctx.keyedUrl.key) : ctx.forwarded.canonicalUrl, ctx.edge);
+}
+
+function redactedUrl(url: string, edge: Edge): string {
+  return boundedName(redactQueryValues(url, edge.snapshots.peek()?.config.accessLog?.query ?? []));
+}
