@@ -2,6 +2,8 @@
 // healthy, 25 unhealthy."
 import type { ExplainedCandidate } from '../../../core/api/explain.ts';
 import { count, formatInteger } from '../../words/numbers.ts';
+import { termOf } from '../../words/term-of.ts';
+import { CANDIDATE_REASONS } from './terms.ts';
 
 /** `omitted`: candidates that the edge did not record. */
 export function candidateSummary(
@@ -12,7 +14,7 @@ export function candidateSummary(
   for (const { reason } of candidates) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   const parts = [...counts]
     .sort(([, a], [, b]) => b - a)
-    .map(([reason, number]) => `${formatInteger(number)} ${reason}`);
+    .map(([reason, number]) => `${formatInteger(number)} ${termOf(CANDIDATE_REASONS, reason)}`);
   if (omitted > 0) parts.push(`${formatInteger(omitted)} not recorded`);
   return `${count(candidates.length + omitted, 'backend')}: ${parts.join(', ')}.`;
 }

@@ -1,22 +1,41 @@
 // The Explain view's table of the backends that the load-balancing strategy considered for a request, in its order. For
 // a large pool it starts with only the first ones and those that would be tried.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
+import { config } from '../../api/feeds.ts';
+import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { ownValue } from '../../plots/series.ts';
 import { count } from '../../words/numbers.ts';
+import { termOf } from '../../words/term-of.ts';
+import { strategyOf } from '../pools/key-shares.ts';
 import { candidateSummary } from './candidate-summary.ts';
+import { MEASURES } from './scores.ts';
+import { CANDIDATE_REASONS } from './terms.ts';
 
 const SHOWN = 8;
 
 export function Candidates({ explained }: { readonly explained: Explained | Explanation }) {
   const { candidates, chosen, plan, configVersion } = explained;
+  const tried = 'attempts' in explained ? explained.attempts.map(({ backend }) => backend) : plan?.backends;
   const isTried = ({ backend }: ExplainedCandidate) =>
-    backend === chosen || (plan?.backends?.includes(backend) ?? false);
+    backend === chosen || (tried?.includes(backend) ?? false);
   const { shown, showAll } = useShown(candidates, SHOWN, 'candidates', isTried);
   const omitted = 'candidatesOmitted' in explained ? explained.candidatesOmitted : 0;
-  const note =
-    plan === null ? '' : `up to ${count(plan.attemptsMax, 'attempt')}, configuration ${configVersion}`;
+  const current = useFeed(config).value;
+  // Another version of the configuration may have had another strategy.
+  const pool =
+    current?.version === configVersion ? ownValue(current.config.pools, explained.pool ?? '') : undefined;
+  const strategy = pool && strategyOf(pool).type;
+  const measure = strategy === undefined ? null : MEASURES[strategy];
+  const note = [
+    strategy,
+    plan && `up to ${count(plan.attemptsMax, 'attempt')}`,
+    `configuration ${configVersion}`,
+  ]
+    .filter(Boolean)
+    .join(', ');
   return (
     <Section title="Candidates" note={note}>
       {candidates.length + omitted > SHOWN && <p class="summary">{candidateSummary(candidates, omitted)}</p>}
@@ -26,13 +45,14 @@ export function Candidates({ explained }: { readonly explained: Explained | Expl
             <th>Order</th>
             <th>Backend</th>
             <th>Eligible</th>
-            <th class="num wide">Score</th>
+            {measure && <th class="num wide">{measure.title}</th>}
             <th>Reason</th>
           </tr>
         </thead>
         <tbody>
           {shown.map((candidate) => {
-            const { backend, order, accepted, reason, score } = candidate;
+            const { backend, order, accepted, score } = candidate;
+            const reason = termOf(CANDIDATE_REASONS, candidate.reason);
             return (
               <tr key={backend} class={backend === chosen ? 'strong' : ''}>
                 <td>{order}</td>
@@ -42,10 +62,12 @@ export function Candidates({ explained }: { readonly explained: Explained | Expl
                   </a>
                 </th>
                 <td>{accepted ? 'yes' : <span class="bad">no</span>}</td>
-                <td class="num wide">{score === null ? '–' : Number(score.toPrecision(3))}</td>
+                {measure && <td class="num wide">{measure.format(score)}</td>}
                 <td>
                   {backend === chosen ? <b>chosen, {reason}</b> : reason}
-                  {backend !== chosen && isTried(candidate) && <span class="soft">, used for a retry</span>}
+                  {backend !== chosen && isTried(candidate) && (
+                    <span class="soft">, used for another attempt</span>
+                  )}
                 </td>
               </tr>
             );
@@ -53,6 +75,11 @@ export function Candidates({ explained }: { readonly explained: Explained | Expl
         </tbody>
       </table>
       {showAll}
+      {measure && (
+        <p class="soft small wide after">
+          {measure.title}: {measure.meaning}.
+        </p>
+      )}
     </Section>
   );
 }

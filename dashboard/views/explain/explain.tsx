@@ -2,6 +2,7 @@
 // any backend. It also shows the recorded explanations of real requests.
 import { useState } from 'preact/hooks';
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
+import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { passedOverRows } from '../../../core/status/explanation-text.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
@@ -12,6 +13,7 @@ import { Candidates } from './candidates.tsx';
 import { Attempts, LiveRequests } from './live-requests.tsx';
 import { parseHeaders } from './parse-headers.ts';
 import { stopsOf } from './stops.ts';
+import { mismatchText } from './terms.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 const ROUTES_SHOWN = 8;
@@ -102,7 +104,7 @@ function ExplainResult({ explained }: { readonly explained: Explained | Explanat
       </ol>
       {cacheKey !== null && (
         <p class="key">
-          <span class="soft">Cache key</span> <code>{plain(cacheKey)}</code>
+          <span class="soft">Cache key</span> <code>{plain(urlOf(cacheKey))}</code>
         </p>
       )}
       {'effectiveRoute' in explained && (
@@ -143,7 +145,7 @@ function PassedOver({ explained }: { readonly explained: Explained }) {
                   {plain(route)}
                 </span>
               </th>
-              <td>{plain(because)}</td>
+              <td>{plain(mismatchText(because))}</td>
             </tr>
           ))}
         </tbody>

@@ -10,7 +10,9 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
+import { termOf } from '../../words/term-of.ts';
 import { WallClock } from '../../words/times.ts';
+import { ATTEMPT_KINDS, nextStepText, outcomeText } from './terms.ts';
 
 const clock = new WallClock();
 const SHOWN = 10;
@@ -112,15 +114,13 @@ export function Attempts({
           </tr>
         </thead>
         <tbody>
-          {attempts.map(({ backend, kind, outcome, status: responseStatus, startedAt, endedAt, next }) => (
-            <tr key={`${startedAt} ${backend} ${kind}`}>
-              <th scope="row">{backend}</th>
-              <td>{kind}</td>
-              <td>{responseStatus === null ? outcome : `${outcome}, ${responseStatus}`}</td>
-              <td class="num">{endedAt - startedAt}</td>
-              <td>
-                {next.type}, {next.because}
-              </td>
+          {attempts.map((attempt) => (
+            <tr key={`${attempt.startedAt} ${attempt.backend} ${attempt.kind}`}>
+              <th scope="row">{attempt.backend}</th>
+              <td>{termOf(ATTEMPT_KINDS, attempt.kind)}</td>
+              <td>{outcomeText(attempt)}</td>
+              <td class="num">{attempt.endedAt - attempt.startedAt}</td>
+              <td>{nextStepText(attempt)}</td>
             </tr>
           ))}
         </tbody>

@@ -1,7 +1,7 @@
 // Computes in the browser each backend's share of a pool's hash keys or requests, at present and after a previewed
 // change. It uses the same hash ring and strategy code as the edge.
 
-import type { Backend, BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
+import type { Backend, BackendDocument, Pool, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { type PreviewedPool, sharesOf } from '../../../core/load-balancing/selection/preview-shares.ts';
 import { buildHashRing } from '../../../core/sharding/hash-ring.ts';
 
@@ -16,7 +16,7 @@ export const DEFAULTS = {
 
 // The casts hold because JSON has no `undefined` that could replace a default.
 export const strategyOf = ({ strategy }: PoolDocument) =>
-  ({ ...DEFAULTS.strategy, ...strategy }) as PreviewedPool['strategy'];
+  ({ ...DEFAULTS.strategy, ...strategy }) as PreviewedPool['strategy'] & Pick<Pool['strategy'], 'type'>;
 export const withDefaults = (backend: BackendDocument) =>
   ({ ...DEFAULTS.backend, ...backend }) as Pick<Backend, 'id' | 'url' | keyof typeof DEFAULTS.backend> & {
     maxInFlight?: number;
@@ -63,4 +63,22 @@ export function gains(before: ReadonlyMap<string, number>, after: ReadonlyMap<st
     .map(([id, share]) => ({ id, share: share - (before.get(id) ?? 0) }))
     .filter(({ share }) => share > 1e-9)
     .sort((a, b) => b.share - a.share);
+}
+
+export interface ShareChange {
+  readonly id: string;
+  readonly before: number;
+  readonly after: number;
+}
+
+/** Backends whose share differs, the largest difference first. */
+export function shareChanges(
+  before: ReadonlyMap<string, number>,
+  after: ReadonlyMap<string, number>,
+): ShareChange[] {
+  const differenceOf = (change: ShareChange) => Math.abs(change.after - change.before);
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .map((id) => ({ id, before: before.get(id) ?? 0, after: after.get(id) ?? 0 }))
+    .filter((change) => differenceOf(change) > 1e-9)
+    .sort((a, b) => differenceOf(b) - differenceOf(a));
 }

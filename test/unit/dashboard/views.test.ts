@@ -17,7 +17,15 @@ import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
 import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
 import { parseHeaders } from '../../../dashboard/views/explain/parse-headers.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
+import {
+  CACHE_DECISIONS,
+  CACHE_REASONS,
+  EDGE_ERROR_TERMS,
+  QUEUE_ENDS,
+  RULES,
+} from '../../../dashboard/views/explain/terms.ts';
 import { checkReset, checkResync } from '../../../dashboard/views/shards/repairs.ts';
+import { EDGE_ERRORS } from '../../../worker/data-plane/request/edge-error.ts';
 
 describe('events', () => {
   const event = (id: number, at: number, words: string | null) => ({
@@ -126,10 +134,10 @@ describe('an explanation', () => {
     const removed = { cookies: ['_ga'], query: ['utm_a'] };
     expect(line({ ...explained, removed })[1]).toBe('Removed cookie _ga, parameter utm_a');
     const rules = [{ rule: 'respond', passes: false, reason: 'the edge answers 301' }];
-    expect(line({ ...explained, rules })).toEqual(['Route api', 'Served by respond']);
+    expect(line({ ...explained, rules })).toEqual(['Route api', `Served by ${RULES.respond}`]);
     expect(line({ ...explained, rules, location: '/new' })).toEqual(['Route api', 'Location /new']);
     const refusal = { rule: 'basic-auth', passes: false, reason: 'no password' };
-    expect(line({ ...explained, rules: [refusal] })).toEqual(['Route api', 'Ends at basic-auth']);
+    expect(line({ ...explained, rules: [refusal] })).toEqual(['Route api', `Ends at ${RULES['basic-auth']}`]);
   });
 
   it('shows the attempts of a live request', () => {
@@ -147,6 +155,35 @@ describe('an explanation', () => {
       ],
     };
     expect(line(live).slice(-2)).toEqual(['Tried b', 'Served by c']);
+    const retried = { ...live.attempts[1], status: 503, next: { type: 'retry', because: 'status' } };
+    const afterRetry = { ...live, attempts: [retried, live.attempts[1]] };
+    expect(line(afterRetry).slice(-2)).toEqual(['Tried c', 'Served by c']);
+  });
+
+  it('shows the queue, and the error with which the edge ended a request', () => {
+    const waited = { ahead: 2, ms: 50, end: 'waited-in-vain' };
+    const live = { ...explained, attempts: [], waited, error: 'overloaded' };
+    expect(stopsOf(live).slice(-2)).toMatchObject([
+      { why: QUEUE_ENDS['waited-in-vain'], isProblem: true },
+      { why: EDGE_ERROR_TERMS.overloaded, isProblem: true },
+    ]);
+    const whys = (one: Explained) => stopsOf(one).map(({ why }) => why);
+    const refused = (reason: string) => ({ ...explained, cache: { decision: 'refused', reason } });
+    expect(whys(refused('loop')).slice(1)).toEqual([EDGE_ERROR_TERMS.loop]);
+    expect(whys({ ...refused('bad-target'), route: null })).toEqual([EDGE_ERROR_TERMS['bad-target']]);
+  });
+
+  it('has words for every error of the edge', () => {
+    expect(Object.keys(EDGE_ERROR_TERMS).sort()).toEqual(Object.keys(EDGE_ERRORS).sort());
+  });
+
+  it("translates the cache's codes, and shows unknown ones as they are", () => {
+    const stopFor = (code: string) => stopsOf({ ...explained, cache: { decision: code, reason: code } })[1];
+    expect(stopFor('uri-miss')).toMatchObject({
+      what: CACHE_DECISIONS['uri-miss'],
+      why: CACHE_REASONS['uri-miss'],
+    });
+    expect(stopFor('constructor')).toMatchObject({ what: 'constructor', why: 'constructor' });
   });
 
   it('takes headers as they are written down', () => {
