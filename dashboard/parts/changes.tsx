@@ -6,9 +6,22 @@ import { useConfigChanges } from '../api/hooks.ts';
 import { changeLine, mergedChangeLines } from '../words/change-lines.ts';
 import { count } from '../words/numbers.ts';
 
-export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; readonly max?: number }) {
+/** The characters of a value that are shown at first: in a preview, and in a list of past changes. */
+const PREVIEW_VALUE_MAX = 400;
+const PAST_VALUE_MAX = 60;
+
+export interface ChangesProps {
+  readonly changes: ConfigDiff;
+  readonly max?: number;
+  readonly valueMax?: number;
+}
+
+export function Changes({ changes, max = 8, valueMax = PREVIEW_VALUE_MAX }: ChangesProps) {
   const [isExpanded, setExpanded] = useState(false);
-  const shown = isExpanded ? changes.map(changeLine) : mergedChangeLines(changes).slice(0, max);
+  const shown = isExpanded
+    ? changes.map((change) => changeLine(change))
+    : mergedChangeLines(changes, valueMax).slice(0, max);
+  const isShort = shown.length < changes.length;
   return (
     <ul class="changes">
       {shown.map(({ path, what }) => (
@@ -16,10 +29,10 @@ export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; re
           <code>{path}</code> {what}
         </li>
       ))}
-      {shown.length < changes.length && (
+      {(isShort || shown.some(({ isAbridged }) => isAbridged)) && (
         <li>
           <button type="button" class="plain" onClick={() => setExpanded(true)}>
-            Show all {count(changes.length, 'change')}
+            Show all {isShort ? count(changes.length, 'change') : 'values'}
           </button>
         </li>
       )}
@@ -31,6 +44,7 @@ export function Changes({ changes, max = 8 }: { readonly changes: ConfigDiff; re
 export function VersionChanges({ version, max }: { readonly version: number; readonly max: number }) {
   const changes = useConfigChanges(version);
   if (changes === null) return null;
-  if (changes.length > 0) return <Changes key={version} changes={changes} max={max} />;
+  if (changes.length > 0)
+    return <Changes key={version} changes={changes} max={max} valueMax={PAST_VALUE_MAX} />;
   return <p class="soft">{version === 1 ? 'The initial configuration.' : 'Only redacted values changed.'}</p>;
 }

@@ -9,7 +9,7 @@ import { Sign } from './sign.tsx';
 export interface ShardTableProps {
   readonly shards: readonly Shard[];
   readonly isSingleHost: boolean;
-  /** Also shows the view number and the number of entries. */
+  /** Also shows the number of entries. */
   readonly isDetailed?: boolean;
   readonly chosen?: number | null;
 }
@@ -34,7 +34,6 @@ export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = 
             <th class="num wide" title="Replication lag in operations">
               Lag
             </th>
-            {isDetailed && <th class="num wide">View</th>}
             {isDetailed && <th class="num wide">Entries</th>}
             <th class="num wide">Size</th>
           </tr>
@@ -59,7 +58,6 @@ export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = 
                 </td>
               ))}
               <td class="num wide soft">{formatInteger(lagOf(shard))}</td>
-              {isDetailed && <td class="num wide">{formatInteger(shard.view)}</td>}
               {isDetailed && <td class="num wide">{formatInteger(shard.entries)}</td>}
               <td class="num wide">{bytes(shard.bytes)}</td>
             </tr>

@@ -7,20 +7,30 @@ import { formatInteger } from './numbers.ts';
 
 export interface ChangeLine {
   readonly path: string;
-  /** "1 → 2", "added", "200 removed". */
+  /** "1 → 2", "set to 3", "200 removed". */
   readonly what: string;
+  /** Whether values are cut short or left out. */
+  readonly isAbridged: boolean;
 }
 
-const TEXT_MAX = 60;
 const FOLDED_MIN = 4;
 /** The id of a list item. A name in quotes is a field. */
 const ITEM = /\[(?!")[^\]]*\]/g;
 
-export function changeLine(change: ConfigChange): ChangeLine {
-  return { path: plain(change.path), what: differenceOf(change) };
+/** A value of more than `valueMax` characters is cut short. */
+export function changeLine(change: ConfigChange, valueMax = Number.POSITIVE_INFINITY): ChangeLine {
+  const path = plain(change.path);
+  if (!('after' in change)) return { path, what: 'removed', isAbridged: false };
+  const values = ('before' in change ? [change.before, change.after] : [change.after]).map(jsonLine);
+  const shown = values.map((text) => (text.length > valueMax ? `${text.slice(0, valueMax)}…` : text));
+  return {
+    path,
+    what: 'before' in change ? shown.join(' → ') : `set to ${shown.join('')}`,
+    isAbridged: values.some((text) => text.length > valueMax),
+  };
 }
 
-export function mergedChangeLines(diff: ConfigDiff): ChangeLine[] {
+export function mergedChangeLines(diff: ConfigDiff, valueMax?: number): ChangeLine[] {
   const alike = new Map<string, ConfigChange[]>();
   for (const change of diff) {
     const key = `${verbOf(change)} ${change.path.replaceAll(ITEM, '[*]')}`;
@@ -30,27 +40,19 @@ export function mergedChangeLines(diff: ConfigDiff): ChangeLine[] {
   }
   return [...alike.values()].flatMap((group) => {
     const [first] = group;
-    if (first === undefined || group.length < FOLDED_MIN) return group.map(changeLine);
+    if (first === undefined || group.length < FOLDED_MIN)
+      return group.map((change) => changeLine(change, valueMax));
     const path = plain(first.path.replaceAll(ITEM, '[*]').replace(/\[\*\]$/, ''));
-    return [{ path, what: `${formatInteger(group.length)} ${verbOf(first)}` }];
+    return [{ path, what: `${formatInteger(group.length)} ${verbOf(first)}`, isAbridged: true }];
   });
 }
 
 const verbOf = (change: ConfigChange) =>
   !('after' in change) ? 'removed' : 'before' in change ? 'changed' : 'added';
 
-function differenceOf(change: ConfigChange): string {
-  if (!('after' in change)) return 'removed';
-  if ('before' in change) return `${short(change.before)} → ${short(change.after)}`;
-  const isLarge = [change.after].flat().some(isObject);
-  return isLarge ? 'added' : `set to ${short(change.after)}`;
-}
-
-const isObject = (value: unknown) => typeof value === 'object' && value !== null && !Array.isArray(value);
-
-/** Objects are abbreviated, because they do not fit on one line. */
-function short(value: unknown): string {
-  if (isObject(value)) return '{…}';
-  const text = plainJson(value);
-  return text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text;
+function jsonLine(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(jsonLine).join(', ')}]`;
+  if (typeof value !== 'object' || value === null) return plainJson(value);
+  const members = Object.entries(value).map(([name, child]) => `${plainJson(name)}: ${jsonLine(child)}`);
+  return `{${members.join(', ')}}`;
 }

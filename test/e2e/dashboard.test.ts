@@ -30,7 +30,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       world: 'plain',
       entry: 'test/support/faulty-worker.ts',
       mocks: 3,
-      env: { ROUNDEL_READ_TOKEN: READ_TOKEN },
+      env: { ROUNDEL_READ_TOKEN: READ_TOKEN, SHOP_KEY: 'a-secret-of-the-shop' },
       config: (origins): ConfigDocument => ({
         pools: {
           shop: {
@@ -207,8 +207,151 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     expect(await editor.inputValue()).toContain('"overprovisioning": 2');
   });
 
+  describe('the forms of a pool', () => {
+    const headers = { 'X-Key': { secret: 'SHOP_KEY' } };
+    const strategy = { type: 'maglev', key: ['path'], boundedLoad: 1.25 };
+    let url: string;
+    let first: object;
+    let spare: object;
+    const stored = async () => (await product.api.config()).config.pools?.spare;
+    const field = (label: string) => page.getByRole('form').getByLabel(label, { exact: true });
+    const invalidFields = () => page.locator('label:has([aria-invalid="true"])').allInnerTexts();
+    const sharesOf = async (id: string) =>
+      page
+        .getByRole('form')
+        .getByRole('row', { name: id })
+        .getByRole('cell')
+        .allInnerTexts()
+        .then((cells) => cells.map(Number.parseFloat));
+    const confirmation = (name: string) => page.getByRole('button', { name, exact: true });
+    const closed = () => page.getByRole('form').waitFor({ state: 'detached' });
+    /** Waits until the page has loaded the newest version, which the next form is based on. */
+    const loaded = async () => see(`Each creates configuration ${(await product.api.config()).version + 1}.`);
+
+    beforeAll(async () => {
+      url = product.origins[2]?.url ?? '';
+      first = { id: 'one', url, binding: 'ONE', maxInFlight: 7 };
+      spare = { backends: [first], strategy, health: { path: '/health', headers } };
+      await product.api.patchConfig({ pools: { spare } });
+      await page.goto(`${product.url}/_roundel/#pools/spare`);
+      await page.getByRole('heading', { name: 'spare', exact: true }).waitFor();
+    });
+    afterAll(async () => {
+      await product.api.patchConfig({ pools: { spare: null } });
+    });
+
+    it('adds a backend, and shows each mistake at its field', async () => {
+      await click('Add backend');
+      await field('ID').fill('one');
+      await field('URL').fill('no URL');
+      await field('Weight').fill('1,5');
+      await click('Preview');
+      await expect.poll(invalidFields, { timeout: 20_000 }).toEqual(['ID', 'URL', 'Weight']);
+      await expectSound('add-backend-errors');
+      // This id cannot be part of a URL's path.
+      await field('ID').fill('..');
+      await field('URL').fill(url);
+      await field('Weight').fill('');
+      await page.getByText('More settings').click();
+      await field('Binding').fill('TWO');
+      await click('Preview');
+      await confirmation('Add now').waitFor();
+      await see(`"url": "${url}"`);
+      await see('pools.spare.backends[1].binding');
+      expect(await page.getByRole('form').getByRole('note').count()).toBe(1);
+      expect(await stored()).toEqual(spare);
+      await expectSound('add-backend');
+      await click('Add now');
+      await closed();
+      await page.getByRole('heading', { name: '..', exact: true }).waitFor();
+      expect(await stored()).toEqual({ ...spare, backends: [first, { id: '..', url, binding: 'TWO' }] });
+    });
+
+    it('changes a weight only as previewed, and keeps a concurrent change', async () => {
+      await click('Change weight');
+      await field('Weight').fill('-1');
+      await click('Preview');
+      await expect.poll(invalidFields, { timeout: 20_000 }).toEqual(['Weight']);
+      await field('Weight').fill('2');
+      await click('Preview');
+      await confirmation('Apply now').waitFor();
+      await field('Weight').fill('3');
+      await click('Preview');
+      await confirmation('Apply now').waitFor();
+      expect(await sharesOf('one')).toEqual([50, 25]);
+      await expectSound('change-weight');
+
+      // The other administrator is faster by a moment, so the page cannot know.
+      const isChange = ({ pathname, search }: URL) => pathname.endsWith('/v1/config') && search === '';
+      await page.route(isChange, async (route) => {
+        if (route.request().method() === 'PATCH') await product.api.setBackend('spare', 'one', 'drain');
+        await route.continue();
+      });
+      await click('Apply now');
+      await page.getByRole('form').getByRole('alert').waitFor();
+      await page.unroute(isChange);
+      expect(complaints.splice(0)).toEqual([expect.stringContaining('412')]);
+      await click('Preview');
+      await click('Apply now');
+      await closed();
+      expect((await stored())?.backends).toMatchObject([
+        { ...first, state: 'draining' },
+        { id: '..', weight: 3 },
+      ]);
+    });
+
+    it('changes the strategy, with the settings that it needs and without those that it rejects', async () => {
+      await loaded();
+      await click('Change strategy');
+      await page.getByRole('form').getByRole('combobox').selectOption('rendezvous');
+      await field('Hash key').fill('cookie:id, nonsense');
+      await click('Preview');
+      await expect.poll(invalidFields, { timeout: 20_000 }).toEqual(['Hash key']);
+      await field('Hash key').fill('cookie:id, url');
+      await click('Preview');
+      await confirmation('Apply now').waitFor();
+      await expectSound('change-strategy');
+      await click('Apply now');
+      await closed();
+      expect((await stored())?.strategy).toEqual({
+        ...strategy,
+        type: 'rendezvous',
+        key: ['cookie:id', 'url'],
+      });
+      await loaded();
+      await click('Change strategy');
+      await page.getByRole('form').getByRole('combobox').selectOption('least-requests');
+      await click('Preview');
+      await see('pools.spare.strategy.boundedLoad');
+      await click('Apply now');
+      await closed();
+      expect((await stored())?.strategy).toEqual({ type: 'least-requests' });
+    });
+
+    it('removes backends, warns of the last one, and offers to fill the empty pool', async () => {
+      for (const [id, warnings] of [
+        ['one', 0],
+        ['..', 1],
+      ] as const) {
+        await loaded();
+        await page.getByRole('rowheader', { name: id, exact: true }).getByRole('link').click();
+        await page.getByRole('heading', { name: id, exact: true }).waitFor();
+        await click('Remove');
+        await confirmation('Remove now').waitFor();
+        expect(await page.getByRole('form').getByRole('alert').count()).toBe(warnings);
+        if (warnings > 0) await expectSound('remove-backend');
+        await click('Remove now');
+        await closed();
+      }
+      expect(await stored()).toEqual({ ...spare, strategy: { type: 'least-requests' }, backends: [] });
+      await see('has no backend');
+      await click('Add backend');
+      await field('ID').waitFor();
+    });
+  });
+
   it('drains a backend, with the consequences before the click', async () => {
-    await show('Pools');
+    await page.goto(`${product.url}/_roundel/#pools/shop`);
     await page.getByRole('row', { name: /^b / }).getByRole('link').click();
     await click('Drain');
     await see('as it would be if you drain b');

@@ -4,6 +4,7 @@ import type { ConfigVersion } from '../../../core/api/config.ts';
 import { config } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
+import { authorText } from '../../words/authors.ts';
 import { WallClock } from '../../words/times.ts';
 import { Edit } from './edit.tsx';
 import { History } from './history.tsx';
@@ -30,7 +31,7 @@ function Title({ current: { version, createdAt, createdBy } }: { readonly curren
     <div class="title">
       <h1>Configuration {version}</h1>
       <p class="soft">
-        in use since {clock.moment(createdAt, nowMs)}, by {createdBy}
+        in use since {clock.moment(createdAt, nowMs)}, by {authorText(createdBy)}
         {mayChange ? '' : ' (read-only)'}
       </p>
     </div>

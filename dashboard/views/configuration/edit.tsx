@@ -10,13 +10,16 @@ import { useRights } from '../../api/hooks.ts';
 import { Changes } from '../../parts/changes.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { authorText } from '../../words/authors.ts';
 import { count } from '../../words/numbers.ts';
 import { Editor, type Mistake } from './editor.tsx';
 import { FieldHelp } from './field-help.tsx';
 import { lineAt, offsetOf } from './field-position.ts';
 import { movedKeys } from './moved-keys.ts';
 import { withField } from './possible-fields.ts';
+import { ReplacementNote } from './replacement-note.tsx';
 import { type Draft, useDraft } from './use-draft.ts';
+import { Warnings } from './warnings.tsx';
 
 export interface EditProps {
   readonly current: ConfigVersion;
@@ -92,8 +95,8 @@ function Conflict({ draft, newer }: { readonly draft: Draft; readonly newer: Con
     <div class="conflict" role="alert">
       <p>
         <b>
-          Configuration {newer.version} was applied by {newer.createdBy} while you edited {draft.base.version}
-          .
+          Configuration {newer.version} was applied by {authorText(newer.createdBy)} while you edited{' '}
+          {draft.base.version}.
         </b>{' '}
         Compare your draft with it first: applying the draft as it is would undo that change.
       </p>
@@ -172,12 +175,9 @@ function Preview({ tried, onLocate }: { readonly tried: DryRun; readonly onLocat
     <>
       <p>{tried.diff.length === 0 ? 'Only the formatting changes.' : movedKeys(tried)}</p>
       {tried.preview.shards && <p class="warn">{resizeSentence(tried.preview.shards)}</p>}
-      {(tried.warnings ?? []).map(({ path, message }) => (
-        <p class="warn" key={path + message}>
-          <code>{path}</code> {message}
-        </p>
-      ))}
+      <Warnings warnings={tried.warnings} />
       <Changes changes={tried.diff} />
+      {tried.diff.length > 0 && <ReplacementNote />}
     </>
   );
 }

@@ -13,8 +13,11 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { authorText } from '../../words/authors.ts';
 import { WallClock } from '../../words/times.ts';
 import { movedKeys } from './moved-keys.ts';
+import { ReplacementNote } from './replacement-note.tsx';
+import { Warnings } from './warnings.tsx';
 
 const clock = new WallClock();
 const SHOWN = 10;
@@ -42,7 +45,7 @@ export function History({ current, chosen }: HistoryProps) {
               <p>
                 <b>Version {version}</b>
                 <span class="soft">
-                  {clock.moment(createdAt, nowMs)}, by {createdBy}
+                  {clock.moment(createdAt, nowMs)}, by {authorText(createdBy)}
                 </span>
                 {version === current.version ? (
                   <span>in use</span>
@@ -90,11 +93,7 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
       {tried !== null && (
         <>
           {tried.diff.length === 0 ? <p>No differences.</p> : <Changes changes={tried.diff} />}
-          {tried.warnings?.map(({ path, message }) => (
-            <p class="warn" key={path + message}>
-              <code>{path}</code> {message}
-            </p>
-          ))}
+          <Warnings warnings={tried.warnings} />
         </>
       )}
       {mayChange && tried !== null && tried.diff.length > 0 && (
@@ -109,6 +108,7 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
               Creates configuration {current.version + 1} with the content of {version}.{' '}
               {tried.preview ? movedKeys({ preview: tried.preview }) : ''}
             </p>
+            <ReplacementNote />
           </TwoStep>
         </ul>
       )}

@@ -4,6 +4,7 @@ import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
 import { VersionChanges } from '../../parts/changes.tsx';
 import { Section } from '../../parts/section.tsx';
+import { authorText } from '../../words/authors.ts';
 import { WallClock } from '../../words/times.ts';
 
 const clock = new WallClock();
@@ -14,7 +15,7 @@ export function LatestChange() {
   const { mayChange } = useRights();
   const nowMs = useNow();
   if (value === null) return <Section title="Configuration" class="last" error={error} />;
-  const note = `${clock.moment(value.createdAt, nowMs)}, by ${value.createdBy}`;
+  const note = `${clock.moment(value.createdAt, nowMs)}, by ${authorText(value.createdBy)}`;
   return (
     <Section title={`Configuration ${value.version}`} note={note} class="last" error={error}>
       <div class="form">

@@ -1,11 +1,11 @@
 // The detail panel of the chosen backend in the Pools view: its health, its traffic, and buttons to probe, drain,
-// disable or enable it. The consequences of a change are shown before it is confirmed.
+// disable, enable or remove it, and to change its weight. The consequences of a change are shown before it is confirmed.
 import { useState } from 'preact/hooks';
 import type { DryRun } from '../../../core/api/config.ts';
 import type { BackendHealth } from '../../../core/api/status.ts';
-import type { BackendDocument } from '../../../core/config/schema/schema.ts';
+import type { BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { api } from '../../api/call.ts';
-import { config, stats } from '../../api/feeds.ts';
+import { stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import type { BackendRow } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
@@ -15,6 +15,8 @@ import { Plot } from '../../plots/plot.tsx';
 import { backendSeries, scaleOf } from '../../plots/series.ts';
 import { compact, duration, formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { formatTimeSpan, WallClock } from '../../words/times.ts';
+import { ReplacementNote } from '../configuration/replacement-note.tsx';
+import { Warnings } from '../configuration/warnings.tsx';
 import {
   ACTIONS,
   type ActionName,
@@ -24,10 +26,14 @@ import {
   type Situation,
 } from './consequences.ts';
 import { withDefaults } from './key-shares.ts';
+import { ChangeWeight, RemoveBackend } from './pool-forms.tsx';
+import type { Target } from './use-pool-change.ts';
 
 const clock = new WallClock();
 
 export interface BackendPanelProps {
+  readonly target: Target;
+  readonly pool: PoolDocument;
   readonly row: BackendRow;
   readonly backend: BackendDocument;
   readonly health: BackendHealth;
@@ -42,7 +48,7 @@ export function BackendPanel(props: BackendPanelProps) {
   const { mayChange } = useRights();
   return (
     <Section title={backend.id} note={<span class="code">{backend.url}</span>}>
-      <Facts row={row} health={health} />
+      <Facts row={row} backend={backend} health={health} />
       {mayChange && isProbed && <ProbeNow pool={row.pool} id={row.id} />}
       <Traffic row={row} />
       {mayChange && <Actions {...props} />}
@@ -50,7 +56,7 @@ export function BackendPanel(props: BackendPanelProps) {
   );
 }
 
-function Facts({ row, health }: { readonly row: BackendRow; readonly health: BackendHealth }) {
+function Facts({ row, backend, health }: Pick<BackendPanelProps, 'row' | 'backend' | 'health'>) {
   const nowMs = useNow();
   const { since, reason, ejectedUntil, vantages } = health;
   return (
@@ -73,6 +79,14 @@ function Facts({ row, health }: { readonly row: BackendRow; readonly health: Bac
           </dd>
         </>
       ))}
+      <dt>Weight</dt>
+      <dd>{withDefaults(backend).weight}</dd>
+      {backend.binding !== undefined && (
+        <>
+          <dt>Binding</dt>
+          <dd class="code">{backend.binding}</dd>
+        </>
+      )}
     </dl>
   );
 }
@@ -130,8 +144,18 @@ function Traffic({ row }: { readonly row: BackendRow }) {
   );
 }
 
-function Actions({ row, backend, preview, onPreview, situationAfter }: BackendPanelProps) {
-  const next = (useFeed(config).value?.version ?? 0) + 1;
+const FORMS = [
+  { name: 'Change weight', Form: ChangeWeight, text: 'Gives it a larger or smaller share of the traffic.' },
+  {
+    name: 'Remove',
+    Form: RemoveBackend,
+    text: 'Deletes it from the pool. To let its sticky sessions end, drain it first.',
+  },
+];
+
+function Actions({ target, pool, row, backend, preview, onPreview, situationAfter }: BackendPanelProps) {
+  const next = target.current.version + 1;
+  const [open, setOpen] = useState<string | null>(null);
   const action = useAction();
   const { state } = withDefaults(backend);
   return (
@@ -148,11 +172,25 @@ function Actions({ row, backend, preview, onPreview, situationAfter }: BackendPa
             action={action}
           />
         ))}
+        {FORMS.map(({ name, Form, text }) => (
+          <li key={name}>
+            <button
+              type="button"
+              class="do"
+              aria-expanded={name === open}
+              onClick={() => setOpen(name === open ? null : name)}
+            >
+              {name}
+            </button>
+            <p>{text}</p>
+            {name === open && (
+              <Form target={target} pool={pool} backend={backend} onClose={() => setOpen(null)} />
+            )}
+          </li>
+        ))}
       </ul>
       {action.error !== null && <Failure error={action.error} />}
-      <p class="soft after">
-        Each creates configuration {next}. {state === 'active' ? '“Enable” undoes it.' : ''}
-      </p>
+      <p class="soft after">Each creates configuration {next}. A rollback undoes it.</p>
     </>
   );
 }
@@ -192,12 +230,8 @@ function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
       </button>
       <div>
         <ConsequenceText consequence={consequenceOf(name, situation)} />
-        {isPreview &&
-          warnings?.map(({ path: field, message }) => (
-            <p class="warn" key={field + message}>
-              <code>{field}</code> {message}
-            </p>
-          ))}
+        {isPreview && <Warnings warnings={warnings} />}
+        {isPreview && <ReplacementNote />}
         {isPreview && (
           <button type="button" class="plain" onClick={() => onPreview(null)}>
             Cancel

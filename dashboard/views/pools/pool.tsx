@@ -1,11 +1,11 @@
 // One pool in the Pools view: its backends with their traffic shares, its hash ring if it uses consistent hashing, and
-// the detail panel of the chosen backend.
+// the detail panel of the chosen backend. An administrator also gets the forms that change the pool.
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { BackendHealth } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { stats, status } from '../../api/feeds.ts';
-import { useFeed, useNow } from '../../api/hooks.ts';
+import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { backendRows } from '../../parts/backend-rows.ts';
 import { Section } from '../../parts/section.tsx';
 import { ownValue } from '../../plots/series.ts';
@@ -15,7 +15,9 @@ import { BackendPanel } from './backend-panel.tsx';
 import { BackendTable } from './backend-table.tsx';
 import { ACTIONS, type ActionName, type Situation } from './consequences.ts';
 import { gains, keyShares, strategyOf } from './key-shares.ts';
+import { AddBackend, ChangeStrategy } from './pool-forms.tsx';
 import { Rings } from './rings.tsx';
+import type { Target } from './use-pool-change.ts';
 
 /** With more backends than this, only the ring of the chosen one is drawn. */
 const RINGS_MAX = 24;
@@ -23,14 +25,74 @@ const RINGS_MAX = 24;
 const PINNING = ['consistent-hash', 'maglev', 'rendezvous'];
 
 export interface PoolProps {
-  readonly name: string;
+  readonly target: Target;
   readonly pool: PoolDocument;
   readonly health: Readonly<Record<string, BackendHealth>>;
   readonly chosen: string | undefined;
   readonly children: ComponentChildren;
 }
 
-export function Pool({ name, pool, health, chosen, children }: PoolProps) {
+const FORMS = { 'Add backend': AddBackend, 'Change strategy': ChangeStrategy };
+type FormName = keyof typeof FORMS;
+
+export function Pool(props: PoolProps) {
+  const { target, pool } = props;
+  const { mayChange } = useRights();
+  const [open, setOpen] = useState<FormName | null>(null);
+  const Form = open && FORMS[open];
+  return (
+    <>
+      <div class="title">
+        <h1>{target.name}</h1>
+        <p class="soft">{describe(pool)}</p>
+        {mayChange && (
+          <div class="form pool-actions">
+            {(Object.keys(FORMS) as FormName[]).map((name) => (
+              <button
+                key={name}
+                type="button"
+                class="do"
+                aria-expanded={name === open}
+                onClick={() => setOpen(name === open ? null : name)}
+              >
+                {name}
+              </button>
+            ))}
+          </div>
+        )}
+      </div>
+      {mayChange && Form && (
+        <Section title={open} class="pool-form">
+          <Form target={target} pool={pool} onClose={() => setOpen(null)} />
+        </Section>
+      )}
+      <Backends {...props} />
+    </>
+  );
+}
+
+/** The health is polled apart from the configuration, so it may lack a new backend, or still list a removed one. */
+function healthOf({ backends = [] }: PoolDocument, reported: PoolProps['health']): PoolProps['health'] {
+  const unknown = {
+    state: 'unknown',
+    since: null,
+    sinceTime: null,
+    epoch: 0,
+    reason: 'no result yet',
+    vantages: {},
+    ejectedUntil: null,
+  } as const;
+  return Object.fromEntries(
+    backends.map(({ id, state = 'active' }) => [
+      id,
+      { ...(ownValue(reported, id) ?? unknown), administrative: state },
+    ]),
+  );
+}
+
+function Backends({ target, pool, health: reported, chosen, children }: PoolProps) {
+  const { name } = target;
+  const health = useMemo(() => healthOf(pool, reported), [pool, reported]);
   const [preview, setPreview] = useState<{ readonly id: string; readonly action: ActionName } | null>(null);
   const seen = useFeed(stats).value;
   const problems = useFeed(status).value?.problems ?? [];
@@ -76,50 +138,46 @@ export function Pool({ name, pool, health, chosen, children }: PoolProps) {
   };
   const ids = all.length > RINGS_MAX ? [row.id] : all.map(({ id }) => id);
   return (
-    <>
-      <div class="title">
-        <h1>{name}</h1>
-        <p class="soft">{describe(pool)}</p>
+    <div class="split pool">
+      <div class="stack">
+        <BackendTable rows={all} chosen={row.id} stats={seen} shares={planned} />
+        {strategyOf(pool).type === 'consistent-hash' && (
+          <Section
+            title="Hash ring"
+            class="ringed"
+            note={
+              action === null
+                ? 'which backend serves which keys'
+                : `as it would be if you ${action} ${row.id}`
+            }
+          >
+            <Rings
+              name={name}
+              pool={pool}
+              ids={ids}
+              chosen={row.id}
+              planned={planned}
+              now={now}
+              after={action === null ? now : sharesAfter(action)}
+              isPreview={action !== null}
+            />
+          </Section>
+        )}
+        {children}
       </div>
-      <div class="split pool">
-        <div class="stack">
-          <BackendTable rows={all} chosen={row.id} stats={seen} shares={planned} />
-          {strategyOf(pool).type === 'consistent-hash' && (
-            <Section
-              title="Hash ring"
-              class="ringed"
-              note={
-                action === null
-                  ? 'which backend serves which keys'
-                  : `as it would be if you ${action} ${row.id}`
-              }
-            >
-              <Rings
-                name={name}
-                pool={pool}
-                ids={ids}
-                chosen={row.id}
-                planned={planned}
-                now={now}
-                after={action === null ? now : sharesAfter(action)}
-                isPreview={action !== null}
-              />
-            </Section>
-          )}
-          {children}
-        </div>
-        <BackendPanel
-          key={row.id}
-          row={row}
-          backend={backend}
-          health={seenOf}
-          isProbed={Object.keys(seenOf.vantages).length > 0}
-          preview={action}
-          onPreview={(wanted) => setPreview(wanted === null ? null : { id: row.id, action: wanted })}
-          situationAfter={situationAfter}
-        />
-      </div>
-    </>
+      <BackendPanel
+        key={row.id}
+        target={target}
+        pool={pool}
+        row={row}
+        backend={backend}
+        health={seenOf}
+        isProbed={Object.keys(seenOf.vantages).length > 0}
+        preview={action}
+        onPreview={(wanted) => setPreview(wanted === null ? null : { id: row.id, action: wanted })}
+        situationAfter={situationAfter}
+      />
+    </div>
   );
 }
 

@@ -34,7 +34,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
       ) : (
         <Pool
           key={name}
-          name={name}
+          target={{ current: document.value, name }}
           pool={pool}
           health={ownValue(seen.value.pools, name)?.backends ?? {}}
           chosen={chosenBackend}

@@ -7,6 +7,7 @@ import { api } from '../../api/call.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { authorText } from '../../words/authors.ts';
 
 const TITLES = { resize: 'Resharding', restore: 'Restoring', rebirth: 'Shard reset' } as const;
 
@@ -20,11 +21,7 @@ export function ShardJobSection({
   const { kind, by, toText, copiedBytes, totalBytes, cacheRatio, waitsFor, canCancel } = job;
   const action = useAction();
   return (
-    <Section
-      title={TITLES[kind]}
-      note={by === 'growth' ? 'automatic growth' : `started by ${by}`}
-      class="job"
-    >
+    <Section title={TITLES[kind]} note={`started by ${authorText(by)}`} class="job">
       <dl class="facts">
         <dt>Target</dt>
         <dd>{toText}</dd>

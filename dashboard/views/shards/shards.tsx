@@ -59,8 +59,10 @@ function OneShard({ shard, isSingleHost }: { readonly shard: Shard; readonly isS
         <dd>
           {entries === null ? 'unknown' : `${count(entries, 'entry', 'entries')}, ${bytes(shard.bytes)}`}
         </dd>
-        <dt>View</dt>
-        <dd>{formatInteger(view)}</dd>
+        <dt>Election term</dt>
+        <dd>
+          {formatInteger(view)} <span class="soft">(rises with each election of a primary)</span>
+        </dd>
         {members.map((replica, index) => (
           <>
             <dt>Replica {index}</dt>

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { diffConfigs } from '../../../core/config/diff.ts';
 import { ConfigChanges } from '../../../dashboard/api/config-changes.ts';
-import { mergedChangeLines } from '../../../dashboard/words/change-lines.ts';
+import { changeLine, mergedChangeLines } from '../../../dashboard/words/change-lines.ts';
 
 const pool = (ids: readonly string[], more = {}) => ({
   pools: { web: { backends: ids.map((id) => ({ id, ...more })) } },
@@ -23,6 +23,17 @@ it('names a few changes, and counts many of a kind', () => {
     'pools.web.backends[a].weight 1 → 3',
     'pools.web.backends[a].state set to "draining"',
   ]);
+});
+
+it('shows the values of added and changed objects, and marks those that it cuts short', () => {
+  expect(lines(pool(['a']), pool(['a', 'b']))).toEqual(['pools.web.backends[b] set to {"id": "b"}']);
+  expect(lines({ a: 1 }, { a: { b: ['\u202e', 2] } })).toEqual(['a 1 → {"b": ["\\u202e", 2]}']);
+  const change = { path: 'url', before: `${'x'.repeat(80)}1`, after: `${'x'.repeat(80)}2` };
+  expect(changeLine(change, 3)).toMatchObject({ what: '"xx… → "xx…', isAbridged: true });
+  expect(changeLine(change)).toMatchObject({
+    what: `"${change.before}" → "${change.after}"`,
+    isAbridged: false,
+  });
 });
 
 it('reads each version once, and again for the next session', async () => {

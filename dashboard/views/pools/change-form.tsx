@@ -1,0 +1,192 @@
+// The frame of every form that changes a pool: its fields with their errors, the preview, and the button that first
+// previews and then applies.
+import type { ComponentChildren } from 'preact';
+import { useEffect, useId, useMemo, useRef } from 'preact/hooks';
+import type { DryRun } from '../../../core/api/config.ts';
+import { mergePatch } from '../../../core/config/merge-patch.ts';
+import { type FieldError, formatPath } from '../../../core/config/schema/field-error.ts';
+import type { PoolDocument } from '../../../core/config/schema/schema.ts';
+import { HASHING } from '../../../core/config/schema/strategy-types.ts';
+import { sentence } from '../../../core/text/sentences.ts';
+import { Changes } from '../../parts/changes.tsx';
+import { Failure } from '../../parts/section.tsx';
+import { ownValue } from '../../plots/series.ts';
+import { count, percent } from '../../words/numbers.ts';
+import { movedKeys } from '../configuration/moved-keys.ts';
+import { ReplacementNote } from '../configuration/replacement-note.tsx';
+import { Warnings } from '../configuration/warnings.tsx';
+import { keyShares, shareChanges, strategyOf } from './key-shares.ts';
+import type { PoolChange } from './use-pool-change.ts';
+
+const SHARES_SHOWN = 6;
+
+/** The path of a field, from its pool. */
+export type FieldPath = readonly (string | number)[];
+
+/** Includes the errors of a list's items. */
+export function errorsAt({ name, errors }: PoolChange, field: FieldPath): FieldError[] {
+  const wanted = formatPath(['pools', name, ...field]);
+  return errors.filter(({ path }) => path === wanted || path.startsWith(`${wanted}[`));
+}
+
+export interface ChangeFormProps {
+  readonly change: PoolChange;
+  /** The accessible name of the form. */
+  readonly title: string;
+  readonly previewLabel?: string;
+  readonly confirmLabel: string;
+  /** The fields that show their own errors. Other errors are listed below them. */
+  readonly fields: readonly FieldPath[];
+  readonly onCancel: () => void;
+  readonly children: ComponentChildren;
+}
+
+export function ChangeForm({
+  change,
+  title,
+  previewLabel = 'Preview',
+  confirmLabel,
+  fields,
+  onCancel,
+  children,
+}: ChangeFormProps) {
+  const { action, tried, isArmed, isOvertaken } = change;
+  const form = useRef<HTMLFormElement>(null);
+  // The button was disabled during the dry run, and has lost the focus.
+  useEffect(() => {
+    if (tried === null) return;
+    form.current?.querySelector<HTMLElement>('[aria-invalid="true"], [type="submit"]')?.focus();
+  }, [tried]);
+  const atFields = fields.flatMap((field) => errorsAt(change, field));
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    void change.submit();
+  };
+  return (
+    <form ref={form} class="entry change" aria-label={title} onSubmit={submit}>
+      {children}
+      {change.errors
+        .filter((error) => !atFields.includes(error))
+        .map(({ path, message }) => (
+          <p class="bad" role="alert" key={path + message}>
+            <code>{path}</code> {message}
+          </p>
+        ))}
+      {tried?.valid && <Preview change={change} tried={tried} />}
+      {isOvertaken ? (
+        <p class="warn" role="alert">
+          The configuration was changed meanwhile. Preview your change again.
+        </p>
+      ) : (
+        action.error !== null && <Failure error={action.error} />
+      )}
+      <div class="form">
+        <button type="submit" class={`do ${isArmed ? 'main' : ''}`} disabled={action.isBlocked}>
+          {isArmed ? confirmLabel : previewLabel}
+        </button>
+        <button type="button" class="plain" onClick={onCancel}>
+          Cancel
+        </button>
+      </div>
+    </form>
+  );
+}
+
+function Preview({
+  change: { current, name, patch },
+  tried,
+}: {
+  readonly change: PoolChange;
+  readonly tried: DryRun;
+}) {
+  // A ring of thousands of backends is slow to build, and the page renders every second.
+  const { shares, isHashed } = useMemo(() => {
+    const before = ownValue(current.config.pools, name) ?? {};
+    const after = mergePatch(before, patch) as PoolDocument;
+    return {
+      shares: shareChanges(keyShares(before), keyShares(after)),
+      isHashed: [before, after].some((pool) => HASHING.includes(strategyOf(pool).type)),
+    };
+  }, [tried]);
+  if (tried.diff.length === 0) return <p role="status">Nothing would change.</p>;
+  return (
+    <div class="preview" role="status">
+      <p>
+        <b>Creates configuration {current.version + 1}.</b> {isHashed && movedKeys(tried)}{' '}
+        {shares.length === 0 && 'The configured shares stay the same.'}
+      </p>
+      <Changes changes={tried.diff} />
+      {shares.length > 0 && (
+        <table>
+          <thead>
+            <tr>
+              <th>Configured share</th>
+              <th class="num">Before</th>
+              <th class="num">After</th>
+            </tr>
+          </thead>
+          <tbody>
+            {shares.slice(0, SHARES_SHOWN).map(({ id, before, after }) => (
+              <tr key={id}>
+                <th scope="row" class="free">
+                  <span class="cut">{id}</span>
+                </th>
+                <td class="num">{percent(before)}</td>
+                <td class="num">{percent(after)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      {shares.length > SHARES_SHOWN && (
+        <p class="soft">And {count(shares.length - SHARES_SHOWN, 'other backend')}, by no more than these.</p>
+      )}
+      <Warnings warnings={tried.warnings} />
+      <ReplacementNote />
+    </div>
+  );
+}
+
+export interface FieldProps {
+  readonly label: string;
+  readonly value: string;
+  readonly errors: readonly FieldError[];
+  readonly placeholder?: string;
+  readonly hint?: string;
+  readonly isNumber?: boolean;
+  readonly onInput: (value: string) => void;
+}
+
+export function Field({
+  label,
+  value,
+  errors,
+  placeholder = '',
+  hint = '',
+  isNumber = false,
+  onInput,
+}: FieldProps) {
+  const noteId = useId();
+  const messages = [...new Set(errors.map(({ message }) => sentence(message)))];
+  return (
+    <div class="field">
+      <label>
+        {label}
+        <input
+          class="code"
+          value={value}
+          placeholder={placeholder}
+          inputMode={isNumber ? 'decimal' : 'text'}
+          autocapitalize="off"
+          spellcheck={false}
+          aria-invalid={errors.length > 0}
+          aria-describedby={noteId}
+          onInput={(event) => onInput(event.currentTarget.value)}
+        />
+      </label>
+      <p id={noteId} class={errors.length > 0 ? 'bad' : 'soft small'}>
+        {messages.join('. ') || hint}
+      </p>
+    </div>
+  );
+}

@@ -1,0 +1,68 @@
+// The two steps of a form that changes a pool: the edge's dry run, and then the change. Both are conditional on the
+// version of the configuration that the patch was made from, so nothing is applied but what was previewed.
+import { useState } from 'preact/hooks';
+import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
+import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import { versionTag } from '../../../worker/api/client.ts';
+import { api } from '../../api/call.ts';
+import { type Action, useAction } from '../../parts/use-action.ts';
+import type { PoolPatch } from './pool-patches.ts';
+
+/** The pool that a form changes. */
+export interface Target {
+  readonly current: ConfigVersion;
+  readonly name: string;
+}
+
+export interface PoolChange extends Target {
+  readonly patch: PoolPatch;
+  readonly action: Action;
+  /** The dry run of this very patch against the current version; null if there is none. */
+  readonly tried: DryRun | null;
+  /** The next submission applies the patch. */
+  readonly isArmed: boolean;
+  /** The configuration has changed since the last preview. */
+  readonly isOvertaken: boolean;
+  /** Those of the last preview, which stay while the user corrects them one by one. */
+  readonly errors: readonly FieldError[];
+  submit(): Promise<void>;
+}
+
+interface Preview {
+  readonly version: number;
+  readonly patchText: string;
+  /** Null if the dry run failed. */
+  readonly tried: DryRun | null;
+}
+
+export function usePoolChange(target: Target, patch: PoolPatch, onApplied: () => void): PoolChange {
+  const { version } = target.current;
+  const action = useAction();
+  const [preview, setPreview] = useState<Preview | null>(null);
+  const tried =
+    preview?.version === version && preview.patchText === JSON.stringify(patch) ? preview.tried : null;
+  const isArmed = tried?.valid === true && tried.diff.length > 0;
+  const submit = async () => {
+    const document = { pools: { [target.name]: patch } };
+    const headers = { 'if-match': versionTag(version) };
+    if (!isArmed) {
+      const result = await action.run(() => api.patchConfig(document, { headers, dryRun: true }));
+      setPreview({ version, patchText: JSON.stringify(patch), tried: result });
+    } else if ((await action.run(() => api.patchConfig(document, { headers }))) !== null) {
+      setPreview(null);
+      onApplied();
+    }
+  };
+  // While a call runs, the newer version may be its own result.
+  const isOvertaken = preview !== null && preview.version !== version && !action.isRunning;
+  return {
+    ...target,
+    patch,
+    action,
+    tried,
+    isArmed,
+    isOvertaken: isOvertaken || action.error?.code === 'version-conflict',
+    errors: (preview?.version === version && preview.tried?.errors) || [],
+    submit,
+  };
+}
