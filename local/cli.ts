@@ -15,7 +15,10 @@ Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL
 
   status         current problems and their remedies
   verify         checks that a deployment works, without changing it
-  health, shards, stats, top, cache, events, metrics
+  traffic        what fails and what is slow, by route and URL
+  cache          top URLs, and why responses are not cached
+  tail           live requests
+  health, shards, stats, top, events, metrics
   explain URL    route, cache decision and backend for a request
   purge URL      purges cached responses; also --tag, --prefix, --all
   backend        add POOL/BACKEND URL, remove POOL/BACKEND
@@ -40,7 +43,7 @@ const PROGRAMS: Readonly<Record<string, () => Promise<unknown>>> = {
 };
 
 const ADMIN_COMMANDS = new Set(
-  'status verify health shards stats top cache events metrics alerts explain purge backend drain disable enable kv config export restore backups api'.split(
+  'status verify health shards stats top traffic tail cache events metrics alerts explain purge backend drain disable enable kv config export restore backups api'.split(
     ' ',
   ),
 );

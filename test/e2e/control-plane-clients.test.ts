@@ -18,7 +18,7 @@ describe('unknown query parameters', () => {
 
   it('are ignored', async () => {
     const query = '?_=1&_=2&source=cms&t=%FF&run=7&utm_source=a&pretty';
-    for (const path of ['stats', 'events', 'cache', 'explain', 'config', 'kv/shop']) {
+    for (const path of ['stats', 'traffic', 'events', 'cache', 'explain', 'config', 'kv/shop']) {
       expect((await call(`/v1/${path}${query}`)).status, path).toBe(200);
     }
     expect((await call(`/v1/purge${query}&limit=1`, PURGE)).body).toHaveProperty('purgeId');

@@ -1,5 +1,6 @@
 // What an isolate counts, and when it flushes that to the Telemetry object.
 import { describe, expect, it } from 'vitest';
+import type { RequestLine } from '../../../core/api/diagnostics.ts';
 import type { NewEvent } from '../../../core/events/event.ts';
 import type {
   AppendReply,
@@ -444,5 +445,66 @@ describe('the recorder among many isolates', () => {
     expect(seconds).toEqual([1, 23, 28, 33]);
     expect(bench.arrived.flatMap(({ events }) => events)).toHaveLength(11);
     expect((await arrivals(undefined, failing)).seconds).toHaveLength(11);
+  });
+});
+
+describe('live tails', () => {
+  function tailBench() {
+    const bench = recorderBench();
+    let passedMs = 0;
+    const { tail } = bench.recorder.diagnostics;
+    return {
+      ...bench,
+      tail,
+      async pass(ms: number) {
+        passedMs += ms;
+        await bench.pass(ms);
+      },
+      request(url: string) {
+        bench.request();
+        if (tail.wantsRequests) tail.add({ at: NOW_MS + passedMs, url, status: 200 } as RequestLine, false);
+      },
+      order: (ageMs: number | null) =>
+        bench.wantEvery(
+          1_000,
+          ...(ageMs === null ? [] : ([0, { tails: [{ filter: {}, ageMs, ttlMs: 10_000 }] }] as const)),
+        ),
+      sent: () => bench.arrived.flatMap(({ tails = [] }) => tails),
+    };
+  }
+
+  it('cost no traffic, and no work beyond the first requests of a batch, while none is open', async () => {
+    const { request, tail, pass, sent, arrived } = tailBench();
+    expect(tail.wantsRequests).toBe(true);
+    for (let i = 0; i < 50; i++) request(`/${i}`);
+    expect(tail.wantsRequests).toBe(false);
+    await pass(5_000);
+    expect([arrived.length, sent()]).toEqual([1, []]);
+  });
+
+  it('get the requests since their start from an isolate that learns of them later, each once', async () => {
+    const { request, order, pass, sent } = tailBench();
+    request('/before');
+    await pass(600);
+    request('/after');
+    order(500);
+    await pass(3_000);
+    expect(sent().flatMap(({ lines }) => lines.map(({ url }) => url))).toEqual(['/after']);
+    request('/later');
+    await pass(3_000);
+    expect(sent().flatMap(({ lines }) => lines.map(({ url }) => url))).toEqual(['/after', '/later']);
+  });
+
+  it('count what exceeds a batch, and end with the reply that no longer lists them', async () => {
+    const { request, order, pass, sent } = tailBench();
+    order(0);
+    request('/first');
+    await pass(3_000);
+    for (let i = 0; i < 1_000; i++) request(`/${i}`);
+    order(null);
+    await pass(3_000);
+    request('/last');
+    await pass(3_000);
+    expect(sent().map(({ lines, skipped }) => [lines.length, skipped])).toEqual([[200, 800]]);
   });
 });

@@ -1,0 +1,203 @@
+// Origins misbehave in every way that the mock knows, and the status, statistics and metrics must agree with what the
+// clients saw.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { seededRandom } from '../../core/random.ts';
+import { FAULTS, FRAMINGS } from '../../origin-mock/reply.ts';
+import type { ScriptInput } from '../../origin-mock/script.ts';
+import { closedUrl } from '../support/closed-url.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { openRaw } from '../support/raw-http.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { startWebhookReceiver } from '../support/webhook-receiver.ts';
+
+const page = (status: number) => `${status}\nCache-Control: max-age=60\nContent-Type: text/html`;
+
+const BEHAVIOURS: readonly ScriptInput[] = [
+  ...[200, 404, 500, 503].map((status) => ({ answer: page(status), bodyBytes: 20_000 })),
+  ...FAULTS.flatMap((fault) =>
+    FRAMINGS.flatMap((framing) =>
+      [2_000, 400_000].map((bodyBytes) => ({ answer: page(200), fault, framing, bodyBytes })),
+    ),
+  ),
+  // A 5xx response that also breaks off is one failure.
+  { answer: page(500), fault: 'reset-mid-body', bodyBytes: 400_000 },
+];
+
+/** Each takes a body to the client by other code. */
+const ROUTES = ['proxied', 'cached', 'piped'] as const;
+
+async function startSite(alerts: readonly string[] = []): Promise<Product> {
+  const gone = await closedUrl();
+  const product = await startProduct({
+    mocks: 1,
+    edges: 2,
+    config: ([origin]) => {
+      const backends = [{ id: 'a', url: origin?.url ?? '' }];
+      return {
+        alerts: alerts.map((url) => ({ url })),
+        pools: {
+          timed: { backends, timeouts: { attemptMs: 1_000, idleMs: 1_000 } },
+          untimed: { backends, timeouts: { attemptMs: 1_000, idleMs: 0 } },
+          patient: { backends, timeouts: { attemptMs: 600_000, idleMs: 600_000 } },
+          dead: { backends: [{ id: 'gone', url: gone }] },
+        },
+        routes: [
+          { id: 'proxied', match: { paths: ['/proxied/*'] }, pool: 'timed' },
+          { id: 'cached', match: { paths: ['/cached/*'] }, pool: 'timed', cache: { enabled: true } },
+          { id: 'piped', match: { paths: ['/piped/*'] }, pool: 'untimed' },
+          { id: 'dead', match: { paths: ['/dead/*'] }, pool: 'dead' },
+          {
+            id: 'patient-cached',
+            match: { paths: ['/*/cached'] },
+            pool: 'patient',
+            cache: { enabled: true },
+          },
+          { id: 'patient', pool: 'patient' },
+        ],
+      };
+    },
+  });
+  onTestFinished(() => product.stop());
+  return product;
+}
+
+async function isHarmed(url: string): Promise<boolean> {
+  try {
+    const response = await fetch(url);
+    await response.arrayBuffer();
+    return response.status >= 500;
+  } catch {
+    return true;
+  }
+}
+
+/** Waits until both edges have reported this many requests, and returns the failures by each account. */
+async function failuresAfter(product: Product, requests: number) {
+  await waitUntil(async () => {
+    await product.apiOf(1).stats();
+    return (await product.api.stats()).totals.requests >= requests;
+  });
+  await product.apiOf(1).stats();
+  const [{ totals }, metrics, traffic] = [
+    await product.api.stats(),
+    await product.api.metrics(),
+    await product.api.traffic(),
+  ];
+  const sum = (numbers: readonly number[]) => numbers.reduce((all, one) => all + one, 0);
+  const samples = metrics.matchAll(
+    /^roundel_(?:requests_total.*status="5|truncated_responses_total\{).* (\d+)$/gm,
+  );
+  const errors = Object.entries(totals.statuses).flatMap(([status, count]) => (status >= '500' ? count : []));
+  return {
+    requests: totals.requests,
+    stats: sum(errors) + (totals.truncated ?? 0),
+    metrics: sum([...samples].map(([, count]) => Number(count))),
+    byRoute: Object.fromEntries(
+      traffic.routes.flatMap(({ route, failed }) => (failed > 0 ? [[route, failed]] : [])),
+    ),
+  };
+}
+
+describe('failures', () => {
+  it.each([1, 2])('are counted as the clients saw them, with seed %i', async (seed) => {
+    const product = await startSite();
+    const random = seededRandom(seed);
+    product.origins[0]?.script(...BEHAVIOURS.map((behaviour, i) => ({ ...behaviour, on: `/*/${i}` })));
+    const sent = BEHAVIOURS.flatMap(({ fault }, i) =>
+      [...ROUTES, ...(i === 0 ? ['dead'] : [])]
+        // Without an idle timeout, a stalled body never ends.
+        .filter((route) => route !== 'piped' || fault !== 'stall-mid-body')
+        // Concurrent requests for a cached URL share one fetch.
+        .flatMap((route) =>
+          Array.from({ length: 1 + Math.floor(3 * random.next()) }, () => ({
+            route,
+            url: `${product.urls[Math.floor(2 * random.next())]}/${route}/${i}`,
+          })),
+        ),
+    );
+    const harmed = await Promise.all(sent.map(({ url }) => isHarmed(url)));
+    const byRoute: Record<string, number> = {};
+    for (const { route } of sent.filter((_, i) => harmed[i])) byRoute[route] = (byRoute[route] ?? 0) + 1;
+    const failed = harmed.filter(Boolean).length;
+    expect([Object.keys(byRoute).length, failed < sent.length]).toEqual([4, true]);
+
+    expect(await failuresAfter(product, sent.length)).toEqual({
+      requests: sent.length,
+      stats: failed,
+      metrics: failed,
+      byRoute,
+    });
+    const { ok, traffic } = await product.api.status();
+    expect(ok).toBe(false);
+    // On a very slow machine, the first requests may have left the status's minute.
+    if (Math.round(60 * (traffic?.requestsPerSecond ?? 0)) === sent.length)
+      expect(traffic?.errorRatio).toBeCloseTo(failed / sent.length, 6);
+  });
+
+  it('of bodies alone reach the status, the events, an alert and the list of failed requests', async () => {
+    const receiver = await startWebhookReceiver();
+    onTestFinished(receiver.close);
+    const product = await startSite([receiver.url]);
+    product.origins[0]?.script({ answer: page(200), fault: 'stall-mid-body', bodyBytes: 400_000 });
+    const urls = [1, 2, 3, 4].map((i) => `${product.url}/cached/${i}?secret=tea`);
+    expect(await Promise.all(urls.map(isHarmed))).toEqual([true, true, true, true]);
+
+    const status = await product.api.status();
+    expect(status).toMatchObject({ ok: false, traffic: { errorRatio: 1 } });
+    expect(status.problems.find(({ subject }) => subject === 'traffic')?.what).toContain('timed/a');
+    const { failures } = await product.api.traffic();
+    expect(failures.map(({ url }) => url).sort()).toEqual(urls.map((url) => url.replace('tea', '')));
+    expect(failures[0]).toMatchObject({ status: 200, backend: 'a', error: { code: 'origin-silent' } });
+    const { tens } = await product.api.stats();
+    expect(tens.reduce((sum, { backends }) => sum + (backends.timed?.a?.failed ?? 0), 0)).toBe(4);
+    await waitUntil(() => receiver.statesOf('request-failed').includes('began'));
+  });
+
+  it('of one URL are a warning, although they are a small share of the traffic', async () => {
+    const product = await startSite();
+    product.origins[0]?.script({ on: '/pay*', answer: '500' }, { answer: '200' });
+    const get = async (path: string, times: number) => {
+      for (let i = 0; i < times; i++) await isHarmed(`${product.url}${path}`);
+    };
+    await get('/fine', 200);
+    await get('/pay?card=1', 4);
+    const trafficProblems = async () =>
+      (await product.api.status()).problems.filter(({ subject }) => subject === 'traffic');
+    expect(await trafficProblems()).toEqual([]);
+    await get('/pay?card=2', 1);
+    expect(await trafficProblems()).toMatchObject([{ what: expect.stringContaining('/pay?card= ') }]);
+  });
+
+  it('do not include clients that leave, or an idle event stream', async () => {
+    const product = await startSite();
+    const [origin] = product.origins;
+    origin?.script(
+      { on: '/waiting/*', fault: 'hang' },
+      {
+        on: '/proxied/events',
+        answer: '200\nContent-Type: text/event-stream\n\ndata: 1\n\n',
+        framing: 'chunked',
+        fault: 'stall-mid-body',
+      },
+      { answer: page(200), bodyBytes: 400_000, fault: 'stall-mid-body' },
+    );
+    const paths = [
+      '/reading/proxied',
+      '/reading/cached',
+      '/piped/reading',
+      '/waiting/proxied',
+      '/waiting/cached',
+    ];
+    for (const path of paths) {
+      const client = await openRaw(product.url);
+      client.send(`GET ${path} HTTP/1.1\r\nHost: shop.test\r\n\r\n`);
+      if (path.includes('reading')) await client.until('\r\n\r\n');
+      else await waitUntil(() => origin?.ledger.entries().some(({ target }) => target === path));
+      client.reset();
+    }
+    await isHarmed(`${product.url}/proxied/events`);
+    // The control: the same stall is a failure if the client stays, and if it is not an event stream.
+    await isHarmed(`${product.url}/proxied/page`);
+    expect(await failuresAfter(product, 5)).toMatchObject({ stats: 1, metrics: 1, byRoute: { proxied: 1 } });
+  });
+});

@@ -1,0 +1,92 @@
+// The summary of traffic by route and URL: bounded under any number of URLs, and still right about those that matter.
+import { describe, expect, it } from 'vitest';
+import type { RequestLine } from '../../../../core/api/diagnostics.ts';
+import { keepFailing, notCachedReport, trafficReport } from '../../../../core/metrics/traffic-reports.ts';
+import { TrafficSummary } from '../../../../core/metrics/traffic-summary.ts';
+import { seededRandom } from '../../../../core/random.ts';
+
+const NOW = 1_800_000_000_000;
+
+function add(summary: TrafficSummary, url: string, { route = 'all', ms = 10, status = 200, at = NOW } = {}) {
+  summary.addRouteRequests(route, 1, [ms]);
+  summary.addUrlRequest(route, url, ms);
+  if (status >= 500) summary.addFailure({ at, route, url, status } as RequestLine);
+}
+
+const reason = (name: string, lastAt = NOW) => ({
+  reason: name,
+  header: `h: ${lastAt}`,
+  requests: 1,
+  lastAt,
+});
+
+describe('a traffic summary', () => {
+  it('finds the failing, the slow and the uncached URL beside a crawler, in bounded memory', () => {
+    const random = seededRandom(1);
+    const all = new TrafficSummary();
+    for (let batch = 0; batch < 5; batch++) {
+      const one = new TrafficSummary();
+      for (let i = 0; i < 5_000; i++) {
+        const url = `/crawled/${batch}/${i}`;
+        add(one, url, { ms: 100 * random.next(), status: random.next() < 0.02 ? 500 : 200 });
+        one.addNotCached('all', url, reason('no-freshness'));
+        if (i % 100 === 0) add(one, '/pay', { status: 500 });
+        if (i % 100 === 0) one.addNotCached('all', '/about', reason('private'));
+        if (i === 77) add(one, '/report', { ms: 3_000 });
+        if (i % 500 === 0) expect(one.urls.length).toBeLessThanOrEqual(1_000);
+      }
+      const data = structuredClone(one.data());
+      expect([data.urls.length <= 200, data.failures.length]).toEqual([true, 50]);
+      all.merge(data);
+    }
+    const recent = { since: NOW, summary: all };
+    const { routes, failingUrls, slowUrls } = trafficReport(recent, 1);
+    expect(routes).toMatchObject([{ requests: 25_255 }]);
+    expect(failingUrls).toMatchObject([{ url: '/pay', requests: 250, failed: 250 }]);
+    expect(slowUrls).toMatchObject([{ url: '/report', requests: 5, meanMs: 3_000 }]);
+    expect(notCachedReport(recent).urls[0]).toMatchObject({ url: '/about', reasons: [{ requests: 250 }] });
+  });
+
+  it('takes percentiles from the merged histograms', () => {
+    const all = new TrafficSummary();
+    for (let second = 0; second < 60; second++) {
+      const one = new TrafficSummary();
+      for (let i = 0; i < 4; i++) add(one, '/', { ms: (4 * second + i) % 16 === 0 ? 3_000 : 10 });
+      all.merge(one.data());
+    }
+    const [{ p50Ms = 0, p99Ms = 0 } = {}] = trafficReport({ since: NOW, summary: all }, 1).routes;
+    expect([Math.round((p50Ms ?? 0) / 10), Math.round((p99Ms ?? 0) / 300)]).toEqual([1, 10]);
+  });
+
+  it('merges routes beyond its limit, cuts long URLs, and always keeps the latest reason', () => {
+    const summary = new TrafficSummary();
+    for (let i = 0; i < 600; i++) add(summary, `/${'x'.repeat(10_000)}`, { route: `r${i}`, status: 500 });
+    expect(summary.routes.at(-1)).toMatchObject({ route: '(other)', requests: 100, failed: 100 });
+    expect(summary.urls[0]?.url).toHaveLength(512);
+    for (const [at, name] of [...'aabccdda'].entries()) summary.addNotCached('r0', '/', reason(name, at));
+    expect(notCachedReport({ since: NOW, summary }).urls[0]?.reasons).toMatchObject([
+      { reason: 'a', requests: 3, lastAt: 7, header: 'h: 7' },
+      { reason: 'c' },
+      { reason: 'd' },
+    ]);
+  });
+});
+
+describe('what keeps failing', () => {
+  function failing(urlOf: (i: number) => string, successes: number, nowMs = NOW) {
+    const summary = new TrafficSummary();
+    for (let i = 0; i < 5; i++) add(summary, urlOf(i), { status: 500 });
+    for (let i = 0; i < successes; i++) add(summary, urlOf(0));
+    return keepFailing({ since: NOW, summary }, nowMs).map(({ url }) => url);
+  }
+
+  it('is a URL, or else its route, above their error ratios', () => {
+    expect([14, 15, 95].map((successes) => failing(() => '/pay', successes))).toEqual([['/pay'], [null], []]);
+    expect(failing((i) => `/order/${i}`, 0)).toEqual([null]);
+  });
+
+  it('has failed within the last minute, also after a clock correction', () => {
+    const shifts = [60_000, 61_000, -3_600_000];
+    expect(shifts.map((ms) => failing(() => '/pay', 0, NOW + ms))).toEqual([['/pay'], [], []]);
+  });
+});
