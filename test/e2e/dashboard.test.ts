@@ -258,7 +258,8 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await confirmation('Add now').waitFor();
       await see(`"url": "${url}"`);
       await see('pools.spare.backends[1].binding');
-      expect(await page.getByRole('form').getByRole('note').count()).toBe(1);
+      // The first configuration came from a file, which would replace the change.
+      await page.getByRole('form').getByRole('note').waitFor();
       expect(await stored()).toEqual(spare);
       await expectSound('add-backend');
       await click('Add now');

@@ -2,12 +2,10 @@
 // site that has had its configuration from a file.
 import { versions } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
+import { newestFromFile } from '../../words/authors.ts';
 
 export function ReplacementNote() {
-  // The newest version comes first.
-  const loaded = useFeed(versions).value?.find(
-    ({ createdBy }) => createdBy === 'file' || createdBy === 'deployment',
-  );
+  const loaded = newestFromFile(useFeed(versions).value ?? []);
   if (loaded === undefined) return null;
   return (
     <p class="warn" role="note">

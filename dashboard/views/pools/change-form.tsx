@@ -52,10 +52,10 @@ export function ChangeForm({
 }: ChangeFormProps) {
   const { action, tried, isArmed, isOvertaken } = change;
   const form = useRef<HTMLFormElement>(null);
-  // The button was disabled during the dry run, and has lost the focus.
+  // The button was disabled during the dry run, and has lost the focus. It does not get it back, or a key that is held down would confirm the change unseen.
   useEffect(() => {
     if (tried === null) return;
-    form.current?.querySelector<HTMLElement>('[aria-invalid="true"], [type="submit"]')?.focus();
+    form.current?.querySelector<HTMLElement>('[aria-invalid="true"], [role="status"]')?.focus();
   }, [tried]);
   const atFields = fields.flatMap((field) => errorsAt(change, field));
   const submit = (event: SubmitEvent) => {
@@ -108,9 +108,14 @@ function Preview({
       isHashed: [before, after].some((pool) => HASHING.includes(strategyOf(pool).type)),
     };
   }, [tried]);
-  if (tried.diff.length === 0) return <p role="status">Nothing would change.</p>;
+  if (tried.diff.length === 0)
+    return (
+      <p role="status" tabIndex={-1}>
+        Nothing would change.
+      </p>
+    );
   return (
-    <div class="preview" role="status">
+    <div class="preview" role="status" tabIndex={-1}>
       <p>
         <b>Creates configuration {current.version + 1}.</b> {isHashed && movedKeys(tried)}{' '}
         {shares.length === 0 && 'The configured shares stay the same.'}

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { diffConfigs } from '../../../core/config/diff.ts';
 import { ConfigChanges } from '../../../dashboard/api/config-changes.ts';
+import { newestFromFile } from '../../../dashboard/words/authors.ts';
 import { changeLine, mergedChangeLines } from '../../../dashboard/words/change-lines.ts';
 
 const pool = (ids: readonly string[], more = {}) => ({
@@ -34,6 +35,16 @@ it('shows the values of added and changed objects, and marks those that it cuts 
     what: `"${change.before}" → "${change.after}"`,
     isAbridged: false,
   });
+});
+
+it('finds the version that came from a file, also behind later changes', () => {
+  const versionIn = (...authors: string[]) =>
+    newestFromFile(
+      authors.map((createdBy, index) => ({ version: authors.length - index, createdAt: 0, createdBy })),
+    )?.version;
+  expect(versionIn('admin', 'file', 'system')).toBe(2);
+  expect(versionIn('admin', 'deployment', 'file', 'system')).toBe(3);
+  expect(versionIn('cancel', 'admin', 'system')).toBeUndefined();
 });
 
 it('reads each version once, and again for the next session', async () => {
