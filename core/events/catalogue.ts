@@ -11,6 +11,7 @@ import {
   majorityLost,
   poolFellBack,
   poolInPanic,
+  poolOverloaded,
   replicaLost,
 } from '../text/sentences.ts';
 
@@ -214,8 +215,7 @@ export const CATALOGUE = {
   'pool-overloaded': {
     severity: 'error',
     when: 'the pool is at its concurrency limit and rejects requests',
-    message: ({ subject, reason }: With<'reason'>) =>
-      `pool ${plain(subject)} is overloaded and rejects requests: ${plain(reason)}`,
+    message: ({ subject, reason }: With<'reason'>) => poolOverloaded(subject, reason),
     repeats: 'by-subject',
   },
   'backend-takes-everything': {

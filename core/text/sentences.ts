@@ -5,8 +5,22 @@ import { counted, listed, plain } from './plain-text.ts';
 export const backendUnhealthy = (backend: string, reason: string): string =>
   `backend ${plain(backend)} is unhealthy: ${plain(reason)}`;
 
+/** Words for the codes in events' details. The codes themselves are public, and stay in `detail`. */
+const CAUSES = new Map([
+  ['consecutive-gateway-errors', 'too many gateway errors in a row'],
+  ['consecutive-local-errors', 'too many connection errors in a row'],
+  ['failure-ratio', 'too many of its requests failed'],
+  ['success-rate', 'it fails more often than the other backends'],
+  ['queue-full', 'the queue is full'],
+  ['waited-in-vain', 'they time out in the queue'],
+  ['refused-by-all', 'every backend sheds them'],
+]);
+
+export const poolOverloaded = (pool: string, reason: string): string =>
+  `pool ${plain(pool)} is overloaded and rejects requests: ${CAUSES.get(reason) ?? plain(reason)}`;
+
 export const backendEjected = (backend: string, cause: string): string =>
-  `backend ${plain(backend)} is ejected by outlier detection: ${plain(cause)}`;
+  `backend ${plain(backend)} is ejected by outlier detection: ${CAUSES.get(cause) ?? plain(cause)}`;
 
 /** `detail` is the event's detail text. A leading backend name is removed from it. */
 export function backendFails(backend: string, detail: string): string {
