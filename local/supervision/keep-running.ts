@@ -2,7 +2,7 @@
 import { sentenceOf } from '../support/start-error.ts';
 
 export interface Exitable {
-  /** Resolves with the reason when it ends. */
+  /** Resolves with the reason, in one line, when it ends. */
   readonly exited: Promise<string>;
 }
 
@@ -18,12 +18,9 @@ export interface KeepOptions<T extends Exitable> {
 }
 
 const FIRST_PAUSE_MS = 500;
-const REASON_MAX = 300;
 const PAUSE_MAX_MS = 60_000;
 /** A process that ran this long did not exit for the same reason as the one before, so the backoff is reset. */
 const STABLE_MS = 60_000;
-
-const inOneLine = (text: string): string => text.replaceAll(/\s*\n\s*/g, ' ').slice(-REASON_MAX);
 
 /** Resolves once `isOver` is true. */
 export async function keepRunning<T extends Exitable>(options: KeepOptions<T>): Promise<void> {
@@ -32,7 +29,7 @@ export async function keepRunning<T extends Exitable>(options: KeepOptions<T>): 
   let pauseMs = FIRST_PAUSE_MS;
   for (;;) {
     const since = now();
-    const reason = inOneLine(await running.exited);
+    const reason = await running.exited;
     options.onExit?.(reason);
     let why = `workerd exited: ${reason}`;
     if (now() - since >= STABLE_MS) pauseMs = FIRST_PAUSE_MS;

@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { isCorruptionLine } from '../../core/events/corruption-line.ts';
 import { programFile } from '../support/repository.ts';
+import { exitReason } from './exit-reason.ts';
 import type { SharedSocket } from './shared-port.ts';
 import { CANARY_SOCKET, REDIS_SOCKET, socketName } from './workerd-config.ts';
 
@@ -15,6 +16,7 @@ export interface RunningWorkerd {
   readonly ports: readonly number[];
   /** Where Redis clients connect; null = nowhere. */
   readonly redisPort: number | null;
+  /** Resolves with the reason, in one line. */
   readonly exited: Promise<string>;
   /** Refuses new connections and closes idle ones; resolves when its last request has finished. */
   drain(): Promise<void>;
@@ -100,13 +102,7 @@ export async function runWorkerd({
       process.off('exit', kill);
       guard.kill('SIGKILL');
     });
-    // Its last output explains an exit of its own, but not a signal from outside.
-    child.on('close', (code, signal) =>
-      resolve(
-        (signal === null && output.join('\n').slice(-OUTPUT_CHARACTERS_MAX).trim()) ||
-          (signal === null ? `exit status ${code}` : `signal ${signal}`),
-      ),
-    );
+    child.on('close', (code, signal) => resolve(exitReason(code, signal, output)));
   });
 
   const names = Array.from({ length: edges }, (_, edge) => socketName(edge));
@@ -114,7 +110,11 @@ export async function runWorkerd({
     portsOf(child, [...names, CANARY_SOCKET, ...(hasRedis ? [REDIS_SOCKET] : [])]),
     exited,
   ]);
-  if (typeof listening === 'string') throw new Error(listening);
+  if (typeof listening === 'string') {
+    // Errors in the configuration or the Worker take several lines.
+    const text = child.signalCode === null ? output.join('\n').slice(-OUTPUT_CHARACTERS_MAX).trim() : '';
+    throw new Error(text || listening);
+  }
   const end = async (signal: NodeJS.Signals) => {
     child.kill(signal);
     // The ports are free only when both have exited.
