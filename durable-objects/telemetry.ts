@@ -85,6 +85,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       record: (event) => this.eventStore.add([event]),
       passiveHealth: (nowMs) => this.passiveHealth.current(nowMs),
     });
+    // An object's clock never goes back while it runs, so a correction shows at its start.
+    for (const store of [this.ring, this.trafficStore, this.incidentStore, this.passiveHealth])
+      store.discardFuture(Date.now());
+    void this.alerts.adjustToClock(Date.now());
   }
 
   override alarm(): Promise<void> {
@@ -132,7 +136,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
         const notCached = fresh.flatMap((batch) => batch.notCached ?? []);
         const truncated = fresh.flatMap((batch) => batch.truncated ?? []);
-        this.ring.count({ requests, attempts, notCached, truncated }, this.cacheUseTracker.text());
+        this.ring.count({ requests, attempts, notCached, truncated }, nowMs, this.cacheUseTracker.text());
         this.trafficStore.add(fresh, nowMs);
         const events = fresh.flatMap((batch) => batch.events);
         this.#storeEvents(events);
@@ -161,7 +165,8 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const added: HostEvent[] = [];
     this.ctx.storage.transactionSync(() => {
       for (const event of events) {
-        if (!isNewHostEvent(this.incidentStore.read(), event) || this.eventStore.has(event)) continue;
+        if (!isNewHostEvent(this.incidentStore.read(), event, Date.now()) || this.eventStore.has(event))
+          continue;
         this.#storeEvents([event]);
         added.push(event);
       }

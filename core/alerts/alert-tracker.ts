@@ -3,6 +3,7 @@
 // plain data, so that the Telemetry object can persist it.
 
 import { formatOf } from '../alert-formats.ts';
+import { isFuture } from '../clock-steps.ts';
 import type { Config } from '../config/schema/schema.ts';
 import {
   definitionOf,
@@ -172,6 +173,29 @@ export class AlertTracker {
     state.open.push(opened);
     this.#notify(opened, null);
     return true;
+  }
+
+  /**
+   * Brings forward the times that a clock that was ahead has left, which would hold up deliveries and the ends of
+   * incidents. `since` stays, because it identifies an incident to receivers. Returns true if the state changed.
+   */
+  adjustToClock(nowMs: number): boolean {
+    let hasChanged = false;
+    const atMost = (atMs: number, limitMs: number): number => {
+      if (!isFuture(atMs, limitMs)) return atMs;
+      hasChanged = true;
+      return limitMs;
+    };
+    for (const incident of this.state.open) {
+      if (incident.overAt !== null) incident.overAt = atMost(incident.overAt, nowMs + QUIET_MS);
+      if (incident.lastAt !== undefined) incident.lastAt = atMost(incident.lastAt, nowMs);
+    }
+    for (const queue of Object.values(this.state.queues)) {
+      const mayWaitLong = queue.failedAt !== null && !isFuture(queue.failedAt, nowMs);
+      queue.retryAt = atMost(queue.retryAt, nowMs + (mayWaitLong ? GIVE_UP_AFTER_MS : CHAT_GAP_MS));
+      if (queue.failedAt !== null) queue.failedAt = atMost(queue.failedAt, nowMs);
+    }
+    return hasChanged;
   }
 
   /** Records that an edge has delivered an alert, so that it is not sent again. Returns true if the state changed. */

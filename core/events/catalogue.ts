@@ -34,6 +34,7 @@ export const DETAIL_DEFAULTS = {
   problem: NO_REASON,
   reason: NO_REASON,
   to: NO_REASON,
+  backMs: 0,
   count: 0,
   dueAt: 0,
   eligible: 0,
@@ -440,6 +441,13 @@ export const CATALOGUE = {
       `${plain(subject)} hung and was killed: ${plain(reason)}`,
     isFromHost: true,
     incident: PROCESS_LOST,
+  },
+  'clock-set-back': {
+    severity: 'info',
+    when: 'all processes were restarted, because the [clock was set back](self-hosting.md#clock-corrections)',
+    message: ({ backMs }: With<'backMs'>) =>
+      `the clock was set back by ${formatDuration(backMs)}, so all processes were restarted`,
+    isFromHost: true,
   },
   'disk-full': {
     severity: 'error',

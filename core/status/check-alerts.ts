@@ -1,5 +1,6 @@
 // The status check for alert webhooks: reports those whose alerts were dropped, since the operator would not learn of
 // it through an alert.
+import { isFuture } from '../clock-steps.ts';
 import { messageOf, type StoredEvent } from '../events/event.ts';
 import { sentence } from '../text/sentences.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
@@ -10,7 +11,8 @@ const SHOWN_MS = 3_600_000;
 export function checkAlerts({ events, version, nowMs }: StatusInputs): Problem[] {
   if (events.type === 'silent') return [];
   // A later version may have corrected the webhook.
-  const from = Math.max(nowMs - SHOWN_MS, version.type === 'known' ? version.value.createdAt : 0);
+  const changedAt = version.type === 'known' ? version.value.createdAt : 0;
+  const from = Math.max(nowMs - SHOWN_MS, isFuture(changedAt, nowMs) ? 0 : changedAt);
   const newest = new Map<string, StoredEvent>();
   for (const event of events.value) {
     if (event.type !== 'alert-failed' || event.detail.isGivenUp !== true) continue;

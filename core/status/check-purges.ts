@@ -1,5 +1,6 @@
 // The status check for cache purges: reports those that some shard has still not confirmed.
 
+import { isFuture } from '../clock-steps.ts';
 import { counted } from '../text/plain-text.ts';
 import { purgeWaits, sentence, shards } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
@@ -11,7 +12,7 @@ const USUAL_MS = 5_000;
 export function checkPurges({ purges, nowMs }: StatusInputs, commands: Commands): Problem[] {
   if (purges.type === 'silent') return [];
   const { oldest, total } = purges.value;
-  const late = oldest.filter(({ createdAt }) => nowMs - createdAt > USUAL_MS);
+  const late = oldest.filter(({ createdAt }) => nowMs - createdAt > USUAL_MS || isFuture(createdAt, nowMs));
   const problems = late.map(({ purgeId, createdAt, missing }): Problem => {
     const holder =
       missing.length === 0
@@ -21,7 +22,7 @@ export function checkPurges({ purges, nowMs }: StatusInputs, commands: Commands)
       severity: 'error',
       subject: purgeId,
       since: createdAt,
-      what: sentence(purgeWaits(purgeId, missing, nowMs - createdAt)),
+      what: sentence(purgeWaits(purgeId, missing, Math.max(nowMs - createdAt, USUAL_MS))),
       todo:
         'Do not resend it: it is retried at least once a minute for a day, and completes ' +
         `as soon as ${holder}. Check the replicas: ${commands.get('shards')}. If all of ` +

@@ -2,6 +2,7 @@
 // if not, what is wrong and what to do.
 
 import type { Status } from '../api/status.ts';
+import { isFuture } from '../clock-steps.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { checkAlerts } from './check-alerts.ts';
 import { checkBackup, checkHeldBackups, checkRestore } from './check-backup.ts';
@@ -21,7 +22,8 @@ const PROBLEMS_MAX = 100;
 export type StatusReport = Omit<Status, 'problems'> & { readonly problems: readonly Problem[] };
 
 /** `control`: URL of the control plane, used in the commands. */
-export function evaluateStatus(inputs: StatusInputs, control: string): StatusReport {
+export function evaluateStatus(collected: StatusInputs, control: string): StatusReport {
+  const inputs = withoutMisdatedEvents(collected);
   const commands = new Commands(control);
   const { pools, problems: poolProblems } = checkPools(inputs, commands);
   const { shards, problems: shardProblems } = checkShards(inputs, commands);
@@ -42,7 +44,7 @@ export function evaluateStatus(inputs: StatusInputs, control: string): StatusRep
     ...checkOverload(inputs, commands),
     ...trafficProblems,
     ...checkAlerts(inputs),
-  ];
+  ].map((problem) => (isFuture(problem.since ?? 0, inputs.nowMs) ? { ...problem, since: null } : problem));
   const errors = found.filter(({ severity }) => severity === 'error');
   const warnings = found.filter(({ severity }) => severity === 'warning');
   return {
@@ -57,6 +59,20 @@ export function evaluateStatus(inputs: StatusInputs, control: string): StatusRep
     ...(inputs.backup && { backup: inputs.backup.type === 'known' ? inputs.backup.value : null }),
     ...(inputs.heldBackups?.length ? { heldBackups: inputs.heldBackups } : {}),
   };
+}
+
+/**
+ * Events that a clock that was ahead has dated would pass for the newest, and for recent. Their time may have come by
+ * now, so they are also recognized by a correction that was recorded after them, with an earlier time.
+ */
+function withoutMisdatedEvents(inputs: StatusInputs): StatusInputs {
+  const { events, nowMs } = inputs;
+  if (events.type === 'silent') return inputs;
+  const corrections = events.value.filter(({ type }) => type === 'clock-set-back');
+  const value = events.value.filter(
+    ({ id, at }) => !isFuture(at, nowMs) && !corrections.some((one) => one.id > id && isFuture(at, one.at)),
+  );
+  return { ...inputs, events: { ...events, value } };
 }
 
 function summaryOf(errors: readonly Problem[], warnings: readonly Problem[]): string {

@@ -69,10 +69,11 @@ export class EventTail {
     const name = repeats === 'by-type' ? type : `${type} ${subject}`;
     const seenAt = this.#seenAt.get(name);
     this.#seenAt.set(name, at);
-    return seenAt !== undefined && at - seenAt < OVER_AFTER_MS;
+    return seenAt !== undefined && Math.abs(at - seenAt) < OVER_AFTER_MS;
   }
 
   #pruneRepeats(nowMs: number): void {
-    for (const [name, at] of this.#seenAt) if (nowMs - at >= OVER_AFTER_MS) this.#seenAt.delete(name);
+    for (const [name, at] of this.#seenAt)
+      if (Math.abs(nowMs - at) >= OVER_AFTER_MS) this.#seenAt.delete(name);
   }
 }

@@ -28,7 +28,7 @@ export class HeldEvents {
     let incidents = stored ?? NO_INCIDENTS;
     const unstored: StoredEvent[] = [];
     for (const held of nowMs < this.#expiresAt ? this.#events : []) {
-      if (!isNewHostEvent(incidents, held)) continue;
+      if (!isNewHostEvent(incidents, held, nowMs)) continue;
       const event = { ...held, id: -1 - unstored.length };
       unstored.unshift(event);
       incidents = withEvent(incidents, event, nowMs);

@@ -1,6 +1,7 @@
 // Summarizes the events about the edge's own faults for the status and the metrics. Reading the newest events would not
 // do: during an incident, thousands of others displace them.
 
+import { isFuture } from '../clock-steps.ts';
 import {
   definitionOf,
   detailOf,
@@ -46,10 +47,18 @@ export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: numbe
   };
 }
 
+/** Drops the incidents that a clock that was ahead has dated, except open ones. They would return when their time comes. */
+export function withoutFuture(incidents: Incidents, nowMs: number): Incidents {
+  const recent = incidents.recent.filter((one) => isOpen(one) || !isFuture(one.receivedAt, nowMs));
+  return { ...incidents, recent };
+}
+
 /** False for a supervisor's event that is already included, and for the end of a problem that is not open. */
-export function isNewHostEvent({ recent }: Incidents, event: EventRecord): boolean {
+export function isNewHostEvent({ recent }: Incidents, event: EventRecord, nowMs: number): boolean {
   const known = recent.find((incident) => belongsTo(incident, event));
-  if (known !== undefined && known.event.at >= event.at) return false;
+  const knownAt = known?.event.at ?? Number.NEGATIVE_INFINITY;
+  // After the clock was set back, a later event has an earlier time. The supervisor's clock is this machine's.
+  if (knownAt === event.at || (knownAt > event.at && knownAt <= nowMs)) return false;
   return problemResolvedBy(event.type) === undefined || (known !== undefined && isOpen(known));
 }
 
@@ -65,7 +74,8 @@ export const isFullDisk = ({ event }: Incident): boolean => event.type === 'disk
 const isOpen = ({ event }: Incident): boolean => definitionOf(event.type).resolvedBy !== undefined;
 
 const isRecent = (incident: Incident, nowMs: number): boolean =>
-  isOpen(incident) || Math.abs(nowMs - incident.receivedAt) < CLEARS_AFTER_MS;
+  isOpen(incident) ||
+  (nowMs - incident.receivedAt < CLEARS_AFTER_MS && !isFuture(incident.receivedAt, nowMs));
 
 const kindOf = (type: string): string => problemResolvedBy(type) ?? type;
 

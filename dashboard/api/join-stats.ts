@@ -1,6 +1,7 @@
 // Merges newly polled traffic statistics, which cover only the last seconds, into those that the dashboard already has.
 // The edge keeps five minutes, the page an hour.
 import type { Stats } from '../../core/api/telemetry.ts';
+import { isFuture } from '../../core/clock-steps.ts';
 
 const EDGE_KEEPS_S = 300;
 export const PAGE_KEEPS_S = 3_600;
@@ -15,6 +16,8 @@ export const knownUntil = (known: Stats | null): number | null =>
 export function joinStats(known: Stats | null, fresh: Stats): Stats {
   // After a longer pause, the seconds in between would look as if they had no requests.
   if (known === null || fresh.at - known.at > EDGE_KEEPS_S * 1_000) return fresh;
+  // The edge's clock was set back, so the known seconds lie in the future.
+  if (isFuture(known.at, fresh.at)) return fresh;
   const now = Math.floor(fresh.at / 1_000);
   // A Telemetry object of version 0.1.0 sends no `tens` (backend statistics per ten seconds).
   const tens = joined(known.tens ?? [], fresh.tens ?? [], now - EDGE_KEEPS_S);

@@ -13,6 +13,7 @@ import { type Receiver, receiversOf } from '../../core/alerts/receiver.ts';
 import { isStillDown } from '../../core/alerts/still-down.ts';
 import { testAlerts } from '../../core/alerts/test-alerts.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
+import { isFuture } from '../../core/clock-steps.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
 import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
 import { labelOf } from '../../core/secret-reference.ts';
@@ -57,11 +58,23 @@ export class AlertSender {
     return this.#tracker.state.dropped ?? 0;
   }
 
+  /** Brings forward what a clock that was ahead has scheduled. Writes nothing otherwise. */
+  async adjustToClock(nowMs: number): Promise<void> {
+    if (!this.#tracker.adjustToClock(nowMs)) {
+      const wakeAt = this.#tracker.wakeAt(nowMs);
+      if (wakeAt === null) return;
+      const alarmAt = await this.#parts.storage.getAlarm();
+      if (alarmAt === null || !isFuture(alarmAt, Math.max(wakeAt, nowMs + CONFIG_RETRY_MS))) return;
+    }
+    this.#saveAndSchedule(nowMs + BATCH_DELAY_MS);
+  }
+
   enqueue(events: readonly EventRecord[], nowMs: number, delivered: readonly Delivery[] = []): void {
     let hasChanged = false;
     for (const event of events)
       if (this.#tracker.record({ ...event, id: 0 } as StoredEvent)) hasChanged = true;
     for (const delivery of delivered) if (this.#tracker.markDelivered(delivery)) hasChanged = true;
+    if (this.#tracker.adjustToClock(nowMs)) hasChanged = true;
     if (hasChanged) this.#saveAndSchedule(nowMs + BATCH_DELAY_MS);
   }
 

@@ -1,6 +1,7 @@
 // Telemetry's cumulative counters, from which metrics and statistics are served. Each isolate has one row with the
 // number of its last batch and its sums, so that a batch writes only one row. The sums of the isolates that have been
 // silent for longest are merged into shared tables.
+import { CLOCK_TOLERANCE_MS } from '../../core/clock-steps.ts';
 import type { ConfiguredNames } from '../../core/metrics/configured-names.ts';
 import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn } from '../storage/has-column.ts';
@@ -54,7 +55,11 @@ export class CounterStore {
     if (!hasColumn(sql, 'isolates', 'sums')) {
       sql.exec("ALTER TABLE isolates ADD COLUMN sums TEXT NOT NULL DEFAULT ''");
     }
-    sql.exec('INSERT OR IGNORE INTO started (only_row, at) VALUES (1, ?)', nowMs);
+    // Counting cannot have begun in the future, whatever a clock that was ahead said.
+    sql.exec(
+      'INSERT INTO started (only_row, at) VALUES (1, ?) ON CONFLICT DO UPDATE SET at = excluded.at WHERE at > ?',
+      ...[nowMs, nowMs + CLOCK_TOLERANCE_MS],
+    );
   }
 
   /** Epoch ms at which counting began. */

@@ -2,7 +2,7 @@
 // for the status and metrics. Nothing is cached, so a failed transaction leaves nothing to undo.
 
 import type { StoredEvent } from '../../core/events/event.ts';
-import { isIncidentEvent, NO_INCIDENTS, withEvent } from '../../core/status/incidents.ts';
+import { isIncidentEvent, NO_INCIDENTS, withEvent, withoutFuture } from '../../core/status/incidents.ts';
 import type { Incidents } from '../../core/status/status-inputs.ts';
 
 export class IncidentStore {
@@ -23,7 +23,16 @@ export class IncidentStore {
   add(events: readonly StoredEvent[], nowMs: number): void {
     const relevant = events.filter(isIncidentEvent);
     if (relevant.length === 0) return;
-    const incidents = relevant.reduce((sum, event) => withEvent(sum, event, nowMs), this.read());
+    this.#write(relevant.reduce((sum, event) => withEvent(sum, event, nowMs), this.read()));
+  }
+
+  discardFuture(nowMs: number): void {
+    const stored = this.read();
+    const kept = withoutFuture(stored, nowMs);
+    if (kept.recent.length < stored.recent.length) this.#write(kept);
+  }
+
+  #write(incidents: Incidents): void {
     this.#sql.exec(
       'INSERT OR REPLACE INTO incidents (only_row, state) VALUES (1, ?)',
       JSON.stringify(incidents),

@@ -1,5 +1,6 @@
 // Records which backends are failing client requests, as the isolates report it, for metrics, alerts and the health
 // API. It is not used for routing: each isolate ejects backends by itself. Healthy backends cost no row and no write.
+import { isFuture } from '../../core/clock-steps.ts';
 import { isExpired, type PassiveHealth, passiveHealthChanges } from '../../core/metrics/passive-health.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 
@@ -14,8 +15,15 @@ export class PassiveHealthStore {
       failedAt INTEGER NOT NULL, ejectedUntil INTEGER NOT NULL) WITHOUT ROWID`);
   }
 
+  /** Deletes what a clock that was ahead has dated, since no success would count as later. */
+  discardFuture(nowMs: number): void {
+    for (const [backend, { failedAt }] of this.#read())
+      if (isFuture(failedAt, nowMs)) this.#write(backend, null);
+  }
+
   /** Call it within a transaction, and `onRollback` if that fails. */
   applyBatch(batch: TelemetryBatch, nowMs: number): void {
+    this.discardFuture(nowMs);
     const changes = passiveHealthChanges(this.#read(), batch);
     if (changes.size === 0) return;
     for (const [backend, record] of this.#read()) {

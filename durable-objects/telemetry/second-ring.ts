@@ -1,5 +1,6 @@
 // A ring buffer in SQLite of the last five minutes' request counts by second, for the live statistics. A row holds ten
 // seconds (a "ten"). Isolates report about every ten seconds, so a batch writes one or two rows.
+import { CLOCK_TOLERANCE_MS, isFuture } from '../../core/clock-steps.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn, hasTable } from '../storage/has-column.ts';
 import {
@@ -67,14 +68,23 @@ export class SecondRing {
     this.#sql.exec('DROP TABLE seconds');
   }
 
+  /** Deletes what a clock that was ahead has dated. It would otherwise appear as new when its time comes. */
+  discardFuture(nowMs: number): void {
+    this.#sql.exec('DELETE FROM tens WHERE ten > ?', Math.floor((nowMs + CLOCK_TOLERANCE_MS) / 10_000));
+  }
+
   /**
    * Ignores counts so old that their row has been reused. `cacheUse`: a text to keep until the next batch, in a row
    * that is written anyway.
    */
-  count({ requests, attempts = [], notCached = [], truncated = [] }: RingCounts, cacheUse = ''): void {
+  count(
+    { requests, attempts = [], notCached = [], truncated = [] }: RingCounts,
+    nowMs: number,
+    cacheUse = '',
+  ): void {
     const tens = new Map<number, Row>();
     const rowOf = (ten: number): Row | null => {
-      const row = tens.get(ten) ?? this.#read(ten);
+      const row = tens.get(ten) ?? this.#read(ten, nowMs);
       if (row !== null) tens.set(ten, row);
       return row;
     };
@@ -112,16 +122,18 @@ export class SecondRing {
   /** The counts of the last five minutes, ascending. */
   read(nowMs: number): RingSeen {
     const oldest = Math.floor(nowMs / 1000) - RING_SECONDS;
+    const newest = Math.floor((nowMs + CLOCK_TOLERANCE_MS) / 1000);
     const rows = this.#sql
       .exec<{ ten: number; seconds: string; backends: string }>(
-        'SELECT ten, seconds, backends FROM tens WHERE ten >= ? ORDER BY ten',
+        'SELECT ten, seconds, backends FROM tens WHERE ten BETWEEN ? AND ? ORDER BY ten',
         Math.floor(oldest / 10),
+        Math.floor(newest / 10),
       )
       .toArray();
     return {
       seconds: rows
         .flatMap(({ seconds }) => [...decodeTen(seconds)])
-        .filter(([second]) => second > oldest)
+        .filter(([second]) => second > oldest && second <= newest)
         .sort(([a], [b]) => a - b),
       tens: rows.map(({ ten, backends }) => [ten * 10, decodeTens(backends)]),
     };
@@ -132,16 +144,17 @@ export class SecondRing {
     return ++this.#batch;
   }
 
-  /** Null if the row is used for later seconds by now. */
-  #read(ten: number): Row | null {
+  /** Null if the row is used for later seconds by now. Seconds in the future have no claim to it. */
+  #read(ten: number, nowMs: number): Row | null {
     const [row] = this.#sql
       .exec<{ ten: number; seconds: string; backends: string }>(
         'SELECT ten, seconds, backends FROM tens WHERE slot = ?',
         ten % TENS,
       )
       .toArray();
-    if (row === undefined || row.ten < ten) return { seconds: new Map(), backends: new Map() };
-    return row.ten === ten ? { seconds: decodeTen(row.seconds), backends: decodeTens(row.backends) } : null;
+    if (row?.ten === ten) return { seconds: decodeTen(row.seconds), backends: decodeTens(row.backends) };
+    const isFree = row === undefined || row.ten < ten || isFuture(row.ten * 10_000, nowMs);
+    return isFree ? { seconds: new Map(), backends: new Map() } : null;
   }
 
   #write(ten: number, { seconds, backends }: Row, cacheUse = ''): void {

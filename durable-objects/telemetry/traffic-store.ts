@@ -1,5 +1,6 @@
 // Keeps the last hour's summaries of traffic by route and URL (core/metrics/traffic-summary.ts), in periods of five
 // minutes. Each period is one row, so a group of batches writes one row.
+import { CLOCK_TOLERANCE_MS } from '../../core/clock-steps.ts';
 import type { RecentTraffic } from '../../core/metrics/traffic-reports.ts';
 import { type SummaryData, TrafficSummary } from '../../core/metrics/traffic-summary.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
@@ -27,7 +28,14 @@ export class TrafficStore {
 
   constructor(sql: SqlStorage) {
     this.#sql = sql;
-    sql.exec('CREATE TABLE IF NOT EXISTS traffic (slot INTEGER PRIMARY KEY, period TEXT NOT NULL)');
+    sql.exec(
+      'CREATE TABLE IF NOT EXISTS traffic (slot INTEGER PRIMARY KEY, writtenAt INTEGER NOT NULL, period TEXT NOT NULL)',
+    );
+  }
+
+  /** Deletes the periods that have failures from a clock that was ahead, which would pass for the latest. Call it first. */
+  discardFuture(nowMs: number): void {
+    this.#sql.exec('DELETE FROM traffic WHERE writtenAt > ?', nowMs + CLOCK_TOLERANCE_MS);
   }
 
   /** Call it within a transaction, and `onRollback` if that fails. */
@@ -49,7 +57,8 @@ export class TrafficStore {
     const text = JSON.stringify(period);
     this.#rows.set(number % PERIODS, period);
     // Only hundreds of routes with very long headers exceed a row. Their period then stays in memory.
-    if (fitsRow(text)) this.#sql.exec('INSERT OR REPLACE INTO traffic VALUES (?, ?)', number % PERIODS, text);
+    if (fitsRow(text))
+      this.#sql.exec('INSERT OR REPLACE INTO traffic VALUES (?, ?, ?)', number % PERIODS, nowMs, text);
   }
 
   onRollback(): void {

@@ -173,7 +173,7 @@ async function start(options: StartOptions): Promise<void> {
   }
   const events = new EventPoster(edge);
   connectEvents(events);
-  const supervisor = new Supervisor({ edge, events, notify });
+  const supervisor = new Supervisor({ edge, events, notify, drainSeconds: options.drainSeconds });
   undo.push(() => drain(supervisor, options.drainSeconds));
   await supervisor.start();
   void monitorDisk(state.path, events, notify);

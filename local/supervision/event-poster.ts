@@ -2,6 +2,7 @@
 // they show in its status and alerts. They happen when the Worker is least able to store them, so they are retried
 // until it has.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isFuture } from '../../core/clock-steps.ts';
 import { HOST_EVENTS_MAX, type HostEvent, problemResolvedBy } from '../../core/events/event.ts';
 import type { Control } from '../workerd/call-edge.ts';
 import type { ServedProcess } from '../workerd/serve-edge.ts';
@@ -19,6 +20,7 @@ interface Target {
 export class EventPoster {
   readonly #target: Target;
   readonly #pause: () => Promise<void>;
+  readonly #now: () => number;
   #unconfirmed: HostEvent[] = [];
   /** By type and subject. Repeated while they last, because edges may hold them only in memory. */
   readonly #storageFaults = new Map<string, HostEvent>();
@@ -27,19 +29,23 @@ export class EventPoster {
   #recorder: number;
   #newestAt = 0;
 
-  constructor(target: Target, pause = (): Promise<void> => sleep(RETRY_MS, undefined, { ref: false })) {
+  constructor(
+    target: Target,
+    pause = (): Promise<void> => sleep(RETRY_MS, undefined, { ref: false }),
+    now = Date.now,
+  ) {
     this.#target = target;
     this.#pause = pause;
+    this.#now = now;
     // The last process outlives a crash of the objects.
     this.#recorder = target.processes.length - 1;
   }
 
   post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}): void {
     if (this.#storageFaults.has(`${type} ${subject}`)) return;
-    // The edge orders and deduplicates by time.
-    this.#newestAt = Math.max(Date.now(), this.#newestAt + 1);
+    this.#adjustToClock();
     const event = {
-      at: this.#newestAt,
+      at: this.#nextTime(),
       type,
       subject: subject.slice(-SUBJECT_MAX),
       detail: truncated(detail),
@@ -51,9 +57,24 @@ export class EventPoster {
     if (!this.#isDelivering) void this.#deliver();
   }
 
+  /** The edge orders and deduplicates by time. */
+  #nextTime(): number {
+    this.#newestAt = Math.max(this.#now(), this.#newestAt + 1);
+    return this.#newestAt;
+  }
+
+  /** After the clock was set back, the events that are still being sent must not sort after those that follow them. */
+  #adjustToClock(): void {
+    if (!isFuture(this.#newestAt, this.#now())) return;
+    this.#newestAt = 0;
+    const pending = new Set([...this.#storageFaults.values(), ...this.#unconfirmed]);
+    for (const event of pending) Object.assign(event, { at: this.#nextTime() });
+  }
+
   async #deliver(): Promise<void> {
     this.#isDelivering = true;
     while (this.#unconfirmed.length + this.#storageFaults.size > 0) {
+      this.#adjustToClock();
       const events = new Set([...this.#unconfirmed, ...this.#storageFaults.values()]);
       if (await this.#send([...events])) {
         this.#unconfirmed = this.#unconfirmed.filter((event) => !events.has(event));

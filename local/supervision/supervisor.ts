@@ -1,10 +1,12 @@
 // Supervises the workerd processes of a self-hosted server. It restarts those that crash or hang, all of them after the
 // clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
-// shutdown.
+// shutdown, and before a restart for the clock.
 import { setTimeout as pause } from 'node:timers/promises';
+import { formatDuration } from '../../core/text/sentences.ts';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
 import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
+import { ClockWatch } from './clock-watch.ts';
 import type { EventPoster } from './event-poster.ts';
 import { handleDamagedFiles } from './file-keeper.ts';
 import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
@@ -15,6 +17,8 @@ export interface SupervisorOptions {
   readonly edge: ServedEdge;
   readonly events: Pick<EventPoster, 'post'>;
   readonly notify: (line: string) => void;
+  /** How long requests in flight may delay a restart for the clock. */
+  readonly drainSeconds: number;
 }
 
 interface Watched {
@@ -23,6 +27,8 @@ interface Watched {
   readonly workerd: RunningWorkerd;
   readonly heartbeat: Heartbeat;
   readonly detector: HangDetector;
+  /** The supervisor's count when the process was started. */
+  readonly clockSteps: number;
 }
 
 export class Supervisor {
@@ -30,11 +36,19 @@ export class Supervisor {
   /** By process number. A process that is ended on purpose is removed first, so its exit is no crash. */
   readonly #watched = new Map<number, Watched>();
   readonly #clock = new ClockWatch(Date.now, () => performance.now());
+  /** How often the clock was set back too far, and by how much the last time. */
+  #clockSteps = 0;
+  #backMs = 0;
+  /** Resolves when the processes that are drained for the clock have exited. */
+  #drainedForClock: Promise<unknown> = Promise.resolve();
+  /** Whether the first process has only the objects. */
+  readonly #hasObjectsProcess: boolean;
   #isStopping = false;
   #isHandlingFiles = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
+    this.#hasObjectsProcess = options.edge.processes[0]?.first.ports.length === 0;
   }
 
   async start(): Promise<void> {
@@ -50,11 +64,8 @@ export class Supervisor {
    */
   async drain(): Promise<void> {
     this.#isStopping = true;
-    const draining = [...this.#watched.values()].map(({ heartbeat, workerd }) => {
-      heartbeat.announceDrain();
-      return workerd.drain();
-    });
-    await Promise.all(draining);
+    const draining = [...this.#watched.values()].map((watched) => end(watched, 'drain'));
+    await Promise.all([...draining, this.#drainedForClock]);
   }
 
   kill(): Promise<void> {
@@ -65,7 +76,7 @@ export class Supervisor {
   #supervise(served: ServedProcess, number: number): Promise<void> {
     const { events, notify } = this.#options;
     const name = `process-${number}`;
-    const watch = (workerd: RunningWorkerd) => {
+    const watch = (workerd: RunningWorkerd, clockSteps: number) => {
       const heartbeat = new Heartbeat(served.heartbeat);
       const detector = new HangDetector(() => activityOf(workerd.pid));
       this.#watched.set(number, {
@@ -74,14 +85,16 @@ export class Supervisor {
         workerd,
         heartbeat,
         detector,
+        clockSteps,
       });
       return heartbeat.send();
     };
     void keepRunning({
       first: served.first,
       startAgain: async () => {
+        const clockSteps = this.#clockSteps;
         const again = await served.startAgain();
-        await watch(again);
+        await watch(again, clockSteps);
         this.#wakeObjects();
         return again;
       },
@@ -91,25 +104,21 @@ export class Supervisor {
       },
       isOver: () => this.#isStopping,
       notify,
-      now: Date.now,
-      pause,
+      now: () => performance.now(),
+      pause: async (ms) => {
+        await pause(ms);
+        // A new process would connect to objects that are draining, and keep them from ending.
+        if (!this.#hasObjectsProcess) await this.#drainedForClock;
+      },
     });
-    return watch(served.first);
+    return watch(served.first, this.#clockSteps);
   }
 
   #check(): void {
     if (this.#isStopping) return;
-    const { edge, events, notify } = this.#options;
+    const { events, notify } = this.#options;
     void this.#handleDamagedFiles();
-    const backMs = this.#clock.setBackMs();
-    if (backMs > 0) {
-      notify(
-        `the clock was set back by ${Math.round(backMs / 1_000)} s: workerd must restart, or its clock would stand still`,
-      );
-      for (const { heartbeat } of this.#watched.values()) heartbeat.announceDrain();
-      this.#watched.clear();
-      void edge.workerd.stop();
-    }
+    this.#checkClock();
     const checks = [...this.#watched].map(([number, watched]) => ({
       ...watched,
       number,
@@ -126,6 +135,37 @@ export class Supervisor {
     }
   }
 
+  #checkClock(): void {
+    const backMs = this.#clock.setBackMs();
+    if (backMs > 0) {
+      this.#clockSteps++;
+      this.#backMs = Math.round(backMs);
+    }
+    // A process that was starting during the step is found by a later check.
+    const running = [...this.#watched.values()];
+    if (running.every(({ clockSteps }) => clockSteps === this.#clockSteps)) return;
+    this.#watched.clear();
+    this.#drainedForClock = Promise.all([this.#drainedForClock, this.#drainForClock(running, this.#backMs)]);
+  }
+
+  async #drainForClock(running: readonly Watched[], backMs: number): Promise<void> {
+    const { events, notify, drainSeconds } = this.#options;
+    notify(
+      `the clock was set back by ${formatDuration(backMs)}: workerd must restart, or its clock would stand still; ` +
+        `requests in flight have up to ${drainSeconds} s`,
+    );
+    const limit = setTimeout(() => {
+      notify(`the drain timeout of ${drainSeconds} s has expired: closing the remaining connections`);
+      for (const { workerd } of running) void workerd.kill9();
+    }, drainSeconds * 1_000);
+    // Requests in flight need objects whose timers run. A process with only the objects is therefore replaced at once,
+    // while the others repeat their calls.
+    await Promise.all(running.map((watched) => end(watched, watched.servesClients ? 'drain' : 'stop')));
+    clearTimeout(limit);
+    // Only now: the status distrusts the events that were stored before this one and are dated after it.
+    events.post('clock-set-back', 'clock', { backMs });
+  }
+
   async #handleDamagedFiles(): Promise<void> {
     const { edge, events, notify } = this.#options;
     const objects = this.#watched.get(0);
@@ -135,8 +175,7 @@ export class Supervisor {
       if (this.#isStopping || this.#watched.get(0) !== objects) return;
       this.#watched.delete(0);
       notify(`SQLite reports a damaged file: restarting ${objects.name} to check the files`);
-      objects.heartbeat.announceDrain();
-      await objects.workerd.stop();
+      await end(objects, 'stop');
     });
     this.#isHandlingFiles = false;
   }
@@ -153,31 +192,7 @@ export class Supervisor {
   }
 }
 
-/** A smaller step back passes before anybody notices. */
-const SET_BACK_MS = 1_000;
-
-/**
- * Notices that the clock was set back. workerd never shows an object an earlier time than it has seen, so time stands still
- * there until the clock catches up. Only a new workerd helps.
- */
-export class ClockWatch {
-  readonly #now: () => number;
-  readonly #passed: () => number;
-  #offsetMs: number;
-
-  /** @param now the machine's clock @param passed ms since any instant, whatever that clock does */
-  constructor(now: () => number, passed: () => number) {
-    this.#now = now;
-    this.#passed = passed;
-    this.#offsetMs = now() - passed();
-  }
-
-  /** Returns by how many ms the clock was set back, or 0 until the steps back add up to `SET_BACK_MS`. */
-  setBackMs(): number {
-    const offsetMs = this.#now() - this.#passed();
-    const backMs = this.#offsetMs - offsetMs;
-    if (backMs > 0 && backMs < SET_BACK_MS) return 0;
-    this.#offsetMs = offsetMs;
-    return Math.max(0, backMs);
-  }
+function end({ heartbeat, workerd }: Watched, how: 'drain' | 'stop'): Promise<void> {
+  heartbeat.announceDrain();
+  return workerd[how]();
 }

@@ -237,15 +237,15 @@ async function untilReady(
   files: DamagedFiles | null,
   checkReady: () => Promise<EdgeResponse>,
 ): Promise<void> {
-  const deadlineAt = Date.now() + READY_TIMEOUT_MS;
+  const deadlineAt = performance.now() + READY_TIMEOUT_MS;
   const ended = workerd.exited.then((why) => {
-    throw new StartError(`workerd exited during startup: ${why.replaceAll(/\s*\n\s*/g, ' ')}`);
+    throw new StartError(`workerd exited during startup: ${why}`);
   });
   // The rejection matters only while waiting.
   ended.catch(() => {});
   let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;
-  while (Date.now() < deadlineAt) {
+  while (performance.now() < deadlineAt) {
     const response = await Promise.race([checkReady().catch(sentenceOf), ended]);
     if (typeof response !== 'string' && response.status === 200) return;
     last =
@@ -256,8 +256,9 @@ async function untilReady(
           `or move ${replicasFolder(state.objectsFolder)} away to start without that data`,
       );
     }
-    if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, Date.now());
-    if (Date.now() - suspectedAt > SUSPECT_TIMEOUT_MS) throw new StartError('SQLite reports a damaged file');
+    if (files?.hasSuspects) suspectedAt = Math.min(suspectedAt, performance.now());
+    if (performance.now() - suspectedAt > SUSPECT_TIMEOUT_MS)
+      throw new StartError('SQLite reports a damaged file');
     await Promise.race([sleep(READY_POLL_MS), ended]);
   }
   throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);

@@ -11,7 +11,8 @@ export function freshTelemetry() {
   return { stub, telemetry: stub as unknown as TelemetryRpc };
 }
 
-export const NOW_MS = 1_800_000_000_000;
+/** A full hour. In the past, since the object discards what lies in its future. */
+export const NOW_MS = 1_620_000_000_000;
 export const NOW_SECOND = NOW_MS / 1000;
 
 export const key = (change: Partial<CounterKey> = {}): CounterKey => ({

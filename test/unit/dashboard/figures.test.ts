@@ -93,6 +93,11 @@ describe('figures that come in parts', () => {
     expect([knownUntil(null), knownUntil(known)]).toEqual([null, NOW_S - 25]);
   });
 
+  it("start over after the edge's clock was set back", () => {
+    const fresh = statsOf([second(1, 2)]);
+    expect(joinStats(statsOf([second(-7_200, 1)], { at: (NOW_S + 7_200) * 1_000 }), fresh)).toEqual(fresh);
+  });
+
   it('start over after a pause that the edge cannot fill', () => {
     const fresh = statsOf([second(1, 2)]);
     expect(joinStats(statsOf([second(400, 1)], { at: (NOW_S - 301) * 1_000 }), fresh)).toEqual(fresh);

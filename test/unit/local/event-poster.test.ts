@@ -4,6 +4,27 @@ import { EventPoster } from '../../../local/supervision/event-poster.ts';
 import type { Control } from '../../../local/workerd/call-edge.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
+it('keeps events in order, and dates them by the corrected clock, after it was set back', async () => {
+  let nowMs = 7_200_000;
+  let sent: { type: string; at: number }[] = [];
+  const control: Control = async (_path, { body = '' } = {}) => {
+    sent = JSON.parse(body).events;
+    return { status: 503, body: '' };
+  };
+  const pauses: (() => void)[] = [];
+  const pause = () => new Promise<void>((resolve) => pauses.push(resolve));
+  const poster = new EventPoster({ control, processes: [{ ownSocket: null }] }, pause, () => nowMs);
+  poster.post('disk-full', 'state');
+  nowMs = 1_000;
+  poster.post('disk-recovered', 'state');
+  (await waitUntil(() => pauses.shift()))();
+  await waitUntil(() => sent.length === 2);
+  expect(sent).toMatchObject([
+    { type: 'disk-full', at: 1_000 },
+    { type: 'disk-recovered', at: 1_001 },
+  ]);
+});
+
 it('retries until stored, repeats a full disk, and changes the process only if it is gone', async () => {
   const recorded: string[] = [];
   const statuses = [503, null, 204, 204, 204];

@@ -13,7 +13,6 @@ import { demoConfig, isDemoConfig } from '../../../local/start/demo-config.ts';
 import { adoptionOf, readConfigFile } from '../../../local/start/initial-config.ts';
 import { parseStartOptions } from '../../../local/start/start-options.ts';
 import { keepRunning } from '../../../local/supervision/keep-running.ts';
-import { ClockWatch } from '../../../local/supervision/supervisor.ts';
 import { commandOf, parentOf } from '../../../local/workerd/process-table.ts';
 import { openStateFolder } from '../../../local/workerd/state-folder.ts';
 import { workerSettings } from '../../../local/workerd/worker-settings.ts';
@@ -208,28 +207,6 @@ describe('a workerd that exits', () => {
     expect(logged[0]).toBe('workerd exited: SIGKILL; restarting in 0.5 s, with its stored data');
     expect(logged.filter((line) => line === 'workerd has restarted')).toHaveLength(3);
     expect(logged.at(-1)).toMatch(/^the port is taken; restarting/);
-  });
-});
-
-describe("the machine's clock", () => {
-  it('is seen to be set back, once, and not where it goes ahead or a little slower', () => {
-    let [now, passed] = [1_000_000, 0];
-    const clock = new ClockWatch(
-      () => now,
-      () => passed,
-    );
-    const step = (ms: number, shownMs: number) => {
-      passed += ms;
-      now += shownMs;
-      return clock.setBackMs();
-    };
-    expect(step(1_000, 1_000)).toBe(0);
-    expect(step(1_000, 1_000 - 3_600_000)).toBe(3_600_000);
-    expect(step(1_000, 1_000)).toBe(0);
-    expect(step(1_000, 900_000)).toBe(0);
-    expect(step(1_000, 1_000 - 5_000)).toBe(5_000);
-    expect(step(1_000, 400)).toBe(0);
-    expect(step(1_000, 400)).toBe(1_200);
   });
 });
 

@@ -1,4 +1,4 @@
-// The parts that keep a service running: hang detection, signals, the directory lock and the log file.
+// The parts that keep a service running: hang detection, the clock watch, signals, the directory lock and the log file.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { BUFFER_MAX, LogFile } from '../../../local/start/access-log.ts';
+import { ClockWatch } from '../../../local/supervision/clock-watch.ts';
 import { HangDetector } from '../../../local/supervision/hang-detector.ts';
 import { lockDirectory } from '../../../local/support/directory-lock.ts';
 import { type Activity, activityOf } from '../../../local/workerd/process-table.ts';
@@ -42,6 +43,30 @@ it.each([
   const detector = new HangDetector(() => activity(second));
   while (second < 500 && detector.check('silent', second % otherMissesEvery !== 0) === null) second++;
   expect(second).toBe(hungAt);
+});
+
+it.each([
+  ['a large step once', [0, -3_600_000, 0], [0, 3_600_000, 0]],
+  ['no step forward, but its correction', [900_000, 0, -900_000], [0, 0, 900_000]],
+  ['no step that it can wait for', [-5_000, 0, 0], [0, 0, 0]],
+  [
+    'no small steps that the clock has made up for',
+    [-3_000, 0, 0, -3_000, 0, 0, -3_000],
+    [0, 0, 0, 0, 0, 0, 0],
+  ],
+  ['small steps that leave it ever further behind', [-3_000, -3_000, -3_000, 0], [0, 0, 7_000, 0]],
+])('the clock watch reports %s', (_, steps, reported) => {
+  let [now, passed] = [1_000_000_000, 0];
+  const clock = new ClockWatch(
+    () => now,
+    () => passed,
+  );
+  const afterSecond = (stepMs: number) => {
+    passed += 1_000;
+    now += 1_000 + stepMs;
+    return clock.setBackMs();
+  };
+  expect(steps.map(afterSecond)).toEqual(reported);
 });
 
 it('sees whether a process uses the CPU', async ({ onTestFinished }) => {

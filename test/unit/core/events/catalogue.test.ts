@@ -51,6 +51,7 @@ it.each(EVENT_TYPES)('%s is an alert as its definition says', (type) => {
 
 it('the supervisor may report these types and no others', () => {
   expect(EVENT_TYPES.filter(isHostEventType).sort()).toEqual([
+    'clock-set-back',
     'disk-full',
     'disk-recovered',
     'file-damaged',

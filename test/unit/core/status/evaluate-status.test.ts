@@ -126,6 +126,34 @@ it('reports when all is well, with the figures of the last minute', () => {
   });
 });
 
+describe('after a clock that was ahead is corrected', () => {
+  const AHEAD = NOW + 7_200_000;
+  const timeout = (id: number, at: number) => event(id, 'origin-timeout', 'web/a', { detail: 'slow' }, at);
+  const problemsOf = (...events: StoredEvent[]) => status({ events: known(events) }).problems;
+
+  it('a failure from that time is not recent, and hides no new one', () => {
+    expect(problemsOf(timeout(1, AHEAD))).toEqual([]);
+    expect(problemsOf(timeout(2, NOW), timeout(1, AHEAD))).toMatchObject([{ event: 2 }]);
+  });
+
+  it('it does not return when its time comes', () => {
+    const correction = event(2, 'clock-set-back', 'clock', {}, NOW - 7_200_000);
+    expect(problemsOf(correction, timeout(1, NOW))).toEqual([]);
+    expect(problemsOf(timeout(3, NOW), correction)).toMatchObject([{ event: 3 }]);
+  });
+
+  it('a configuration from that time hides no dropped alert', () => {
+    const events = known([event(1, 'alert-failed', 'chat.example', { isGivenUp: true })]);
+    const version = known({ version: 7, createdAt: AHEAD, createdBy: 'admin' });
+    expect(status({ events, version }).problems).toMatchObject([{ subject: 'alerts' }]);
+  });
+
+  it('a pending purge from that time is reported, with no date in the future', () => {
+    const purges = known({ oldest: [{ purgeId: 'p', createdAt: AHEAD, missing: [1] }], total: 1 });
+    expect(status({ purges }).problems).toMatchObject([{ subject: 'p', since: null }]);
+  });
+});
+
 describe('a newcomer reads what is wrong and what to do when', () => {
   it('one origin is down', () => {
     const events = known([

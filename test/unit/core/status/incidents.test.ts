@@ -11,6 +11,7 @@ import {
   isNewHostEvent,
   NO_INCIDENTS,
   withEvent,
+  withoutFuture,
 } from '../../../../core/status/incidents.ts';
 
 const event = <T extends string>(type: T, at: number, subject = 'state') => ({
@@ -48,7 +49,10 @@ describe('incidents', () => {
     const incidents = storedAt(1, failed);
     expect(activeIncidents(incidents, 1e9)).toMatchObject([{ event: failed }]);
     expect(activeIncidents(withEvent(incidents, succeeded, 2), 2)).toEqual([]);
-    expect([incidents, NO_INCIDENTS].map((known) => isNewHostEvent(known, succeeded))).toEqual([true, false]);
+    expect([incidents, NO_INCIDENTS].map((known) => isNewHostEvent(known, succeeded, 2))).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it('are bounded, and keep a full disk until that disk recovers', () => {
@@ -58,6 +62,48 @@ describe('incidents', () => {
     expect(activeIncidents(incidents, 1e9)).toMatchObject([{ event: FULL }]);
     expect(activeIncidents(withEvent(incidents, RECOVERED, 1e9), 1e9)).toEqual([]);
   });
+});
+
+describe.each([30_000, 7_200_000])('after a clock that was ahead by %i ms is corrected', (aheadMs) => {
+  it('a crash from that time is not shown, and the next one is new', () => {
+    const crash = event('process-crashed', aheadMs);
+    const incidents = storedAt(aheadMs, crash);
+    expect([aheadMs, 0].map((nowMs) => activeIncidents(incidents, nowMs).length)).toEqual([1, 0]);
+    const next = event('process-crashed', 0);
+    expect([crash, next].map((one) => isNewHostEvent(incidents, one, 0))).toEqual([false, true]);
+    expect(isNewHostEvent(incidents, next, aheadMs)).toBe(false);
+  });
+
+  it('a full disk from that time is shown until it recovers', () => {
+    const incidents = withoutFuture(storedAt(aheadMs, event('disk-full', aheadMs)), 2);
+    const held = new HeldEvents();
+    expect(held.mergeWith(incidents, 2).active).toHaveLength(1);
+    held.replace([RECOVERED], 2);
+    expect(held.mergeWith(incidents, 2).active).toEqual([]);
+  });
+
+  it.each(['sent', 'failed'])('an alert that was %s then holds up no other, and ends', (outcome) => {
+    const chat: Receiver = { ...receiver('a'), format: 'slack' };
+    const tracker = new AlertTracker(newAlertState());
+    tracker.setReceivers([chat]);
+    for (const at of [aheadMs - 1, aheadMs]) tracker.record(event('process-crashed', at));
+    for (const { alert } of tracker.due(aheadMs)) {
+      if (outcome === 'sent') tracker.recordSent(chat, alert, aheadMs);
+      else tracker.recordFailure(chat, alert, aheadMs, { retryAfterMs: 600_000 });
+    }
+    expect([aheadMs, 0, 0].map((nowMs) => tracker.adjustToClock(nowMs))).toEqual([false, true, false]);
+    tracker.record(event('disk-full', 0));
+    expect(tracker.due(1_000)).toHaveLength(1);
+    tracker.resolveQuiet(60_000);
+    expect(tracker.state.queues.a?.alerts.at(-1)).toMatchObject({ type: 'process-crashed', endedAt: 0 });
+  });
+});
+
+it('the terminal shows a failure that last occurred while the clock was hours ahead', () => {
+  const tail = new EventTail();
+  tail.read([]);
+  const lines = [7_200_000, 0, 1].map((at, i) => tail.read([{ ...event('origin-timeout', at), id: i + 1 }]));
+  expect(lines.map(({ length }) => length)).toEqual([1, 1, 0]);
 });
 
 describe('held events', () => {
