@@ -84,6 +84,10 @@ export const statsSchema = z
           pools: z.record(z.string(), z.number()).describe('Requests by pool.'),
           p50Ms: z.number().nullable(),
           p99Ms: z.number().nullable(),
+          minute: z
+            .object({ p50Ms: z.number().nullable(), p99Ms: z.number().nullable() })
+            .optional()
+            .describe('Percentiles of all requests in the minute that ends with this second.'),
         }),
       )
       .describe('Per-second counts for the last five minutes, in order. Idle seconds are omitted.'),

@@ -46,6 +46,12 @@ const TOP_NAMES_MAX = 12;
 
 export const cacheUse = feed(3_000, () => api.cacheUse(TOP_NAMES_MAX));
 
+const TRAFFIC_ROWS_MAX = 25;
+const trafficFeed = (minutes: number) => feed(5_000, () => api.traffic({ minutes, limit: TRAFFIC_ROWS_MAX }));
+
+/** By the minutes to look back. Each window has its own feed, so that none shows the figures of another. */
+export const traffic = { 5: trafficFeed(5), 15: trafficFeed(15), 30: trafficFeed(30), 60: trafficFeed(60) };
+
 export const health = feed(10_000, () => api.health());
 
 export const shards = feed(10_000, () => api.shardsAndJob());
@@ -70,7 +76,7 @@ export const configChanges = new ConfigChanges(async (version) => (await api.con
 export const explanations = feed(3_000, () => api.explanations());
 
 const DETAILS = [health, shards, events, config, versions, explanations];
-const ALL = [status, stats, cacheUse, ...DETAILS];
+const ALL = [status, stats, cacheUse, ...Object.values(traffic), ...DETAILS];
 
 function refreshDetails(): void {
   for (const one of DETAILS) if (one.isWatched) one.refresh();

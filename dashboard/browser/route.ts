@@ -3,6 +3,7 @@ import type { Rights } from '../api/rights.ts';
 
 export const VIEWS = {
   overview: 'Overview',
+  traffic: 'Traffic',
   pools: 'Pools',
   cache: 'Cache',
   data: 'Data',
@@ -46,8 +47,8 @@ export function viewsFor({ mayRead, mayPurge, mayUseData }: Rights): View[] {
 }
 
 /**
- * The link to the view that shows a problem, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `cache`, `load` or
- * `config`. Null for any other.
+ * The link to the view that shows a problem, by its subject: `POOL/BACKEND`, `POOL`, `shard-N`, `cache`, `load`,
+ * `traffic` or `config`. Null for any other.
  */
 export function linkOfSubject(subject: string, pools: readonly string[]): string | null {
   const [pool = '', ...backend] = subject.split('/');
@@ -56,5 +57,6 @@ export function linkOfSubject(subject: string, pools: readonly string[]): string
   const shard = /^shard-(\d+)$/.exec(subject)?.[1];
   if (shard !== undefined) return linkTo('shards', shard);
   if (subject === 'cache' || subject === 'load') return linkTo('shards');
+  if (subject === 'traffic') return linkTo('traffic');
   return subject === 'config' ? linkTo('configuration') : null;
 }

@@ -13,6 +13,7 @@ import { Explain } from '../views/explain/explain.tsx';
 import { Overview } from '../views/overview/overview.tsx';
 import { Pools } from '../views/pools/pools.tsx';
 import { Shards } from '../views/shards/shards.tsx';
+import { Traffic } from '../views/traffic/traffic.tsx';
 import { Head } from './head.tsx';
 import { SignIn } from './sign-in.tsx';
 import { StatusBanner } from './status-banner.tsx';
@@ -22,6 +23,7 @@ type ViewOf = ComponentType<{ readonly chosen: readonly string[] }>;
 
 const PAGES: Record<View, ViewOf> = {
   overview: Overview,
+  traffic: Traffic,
   pools: Pools,
   cache: Cache,
   data: Data,

@@ -17,6 +17,8 @@ export interface NamedLine {
 
 export interface PlotProps {
   readonly name: string;
+  /** A link from the name to the view that has the details. */
+  readonly to?: string;
   /** Epoch s, ascending. */
   readonly seconds: readonly number[];
   /** The order decides the colours. */
@@ -37,7 +39,7 @@ const CURSORS = 'roundel';
 const clock = new WallClock();
 
 export function Plot(props: PlotProps) {
-  const { name, seconds, lines, scale, now, format, formatEach, isBad = false } = props;
+  const { name, to, seconds, lines, scale, now, format, formatEach, isBad = false } = props;
   const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   /** The draw hooks read the latest props through this ref. */
@@ -77,7 +79,7 @@ export function Plot(props: PlotProps) {
   return (
     <section class={`plot ${isBad ? 'is-bad' : ''} ${props.class ?? ''}`}>
       <h2>
-        {name}
+        {to === undefined ? name : <a href={to}>{name}</a>}
         {moment !== undefined && ` at ${clock.time(moment * 1_000)}`}
       </h2>
       <p class="value">{format(shown)}</p>

@@ -17,6 +17,7 @@ export interface Series {
   readonly requests: Line;
   readonly errorRatio: Line;
   readonly hitRatio: Line;
+  /** Percentiles of the minute before each point. One second of a small site has too few requests for a p99. */
   readonly p50Ms: Line;
   readonly p99Ms: Line;
 }
@@ -40,7 +41,9 @@ export function seriesOf(stats: Stats | null, untilMs: number, spanS = PLOTTED_S
     const wholes = runningSum(seconds, bySecond, all);
     return parts.map((sum, i) => {
       const one = bySecond.get(seconds[i] ?? 0);
-      return one === undefined || all(one) === 0 ? null : sum / (wholes[i] ?? 1);
+      if (one === undefined || all(one) + part(one) === 0) return null;
+      // The body of a request from before this minute may have broken off within it.
+      return sum / Math.max(sum, wholes[i] ?? 1);
     });
   };
   return {
@@ -48,8 +51,8 @@ export function seriesOf(stats: Stats | null, untilMs: number, spanS = PLOTTED_S
     requests: seconds.map((second) => (second < first ? null : (bySecond.get(second)?.requests ?? 0))),
     errorRatio: overMinute(failedIn, ({ requests }) => requests),
     hitRatio: overMinute(hitsIn, lookupsIn),
-    p50Ms: measured(({ p50Ms }) => p50Ms),
-    p99Ms: measured(({ p99Ms }) => p99Ms),
+    p50Ms: measured(({ minute }) => minute?.p50Ms),
+    p99Ms: measured(({ minute }) => minute?.p99Ms),
   };
 }
 
@@ -75,12 +78,13 @@ function runningSum(
 const total = (counts: Readonly<Record<string, number>>, isCounted: (name: string) => boolean): number =>
   Object.entries(counts).reduce((sum, [name, number]) => (isCounted(name) ? sum + number : sum), 0);
 
-const failedIn = ({ statuses }: StatsSecond) => total(statuses, (status) => Number(status) >= 500);
+const failedIn = ({ statuses, truncated = 0 }: StatsSecond) =>
+  truncated + total(statuses, (status) => Number(status) >= 500);
 const hitsIn = ({ cache }: StatsSecond) => total(cache, isHit);
 const lookupsIn = ({ cache }: StatsSecond) => total(cache, (outcome) => outcome !== 'none');
 const isHit = (outcome: string) => outcome === 'hit';
 
-/** Mean of the last seconds that are known: a single one jumps too much to be read. */
+/** Mean of the last seconds that are known: a single one jumps too much to be read. Not for percentiles. */
 export function recentMean(line: Line): number | null {
   const known = line.slice(-RECENT_S).filter((value) => value !== null);
   return known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;

@@ -109,7 +109,47 @@ function quantilesOf(histogram: DurationHistogram): DurationQuantiles {
   };
 }
 
-function pointOf(second: number, counters: SecondCounters): StatsSecond {
+const MINUTE_S = 60;
+/** A duration weighs at least 1, so less than this is a rounding error of the subtraction. */
+const WEIGHT_MIN = 0.001;
+
+/** The merged histogram of the minute that ends with the second added last. Seconds must be added in order. */
+class SlidingMinute {
+  readonly durations: DurationHistogram = new Map();
+  readonly #seconds: (readonly [number, DurationHistogram])[] = [];
+
+  add(second: number, durations: DurationHistogram): void {
+    this.#seconds.push([second, durations]);
+    addHistogram(this.durations, durations);
+    const firstKept = this.#seconds.findIndex(([one]) => one > second - MINUTE_S);
+    for (const [, expired] of this.#seconds.splice(0, firstKept)) {
+      for (const [bucket, weight] of expired) {
+        const left = (this.durations.get(bucket) ?? 0) - weight;
+        if (left < WEIGHT_MIN) this.durations.delete(bucket);
+        else this.durations.set(bucket, left);
+      }
+    }
+  }
+}
+
+function pointsOf(seconds: RingSeen['seconds'], after: number): StatsSecond[] {
+  const minute = new SlidingMinute();
+  return seconds.flatMap(([second, counters]) => {
+    if (second <= after - MINUTE_S) return [];
+    const durations: DurationHistogram = new Map();
+    for (const histogram of counters.durations.values()) addHistogram(durations, histogram);
+    minute.add(second, durations);
+    if (second <= after) return [];
+    return { second, ...countsOf(counters), ...latencyOf(durations), minute: latencyOf(minute.durations) };
+  });
+}
+
+const latencyOf = (durations: DurationHistogram) => ({
+  p50Ms: quantileMs(durations, 0.5),
+  p99Ms: quantileMs(durations, 0.99),
+});
+
+function countsOf(counters: SecondCounters): Counts & Pick<StatsSecond, 'pools'> {
   const all = new RequestCounter();
   all.truncated = counters.truncated;
   all.notCached = counters.notCached;
@@ -118,15 +158,7 @@ function pointOf(second: number, counters: SecondCounters): StatsSecond {
     all.add(series);
     if (series.pool !== '') pools.set(series.pool, (pools.get(series.pool) ?? 0) + series.count);
   }
-  const durations: DurationHistogram = new Map();
-  for (const histogram of counters.durations.values()) addHistogram(durations, histogram);
-  return {
-    second,
-    ...all.counts(),
-    pools: Object.fromEntries(pools),
-    p50Ms: quantileMs(durations, 0.5),
-    p99Ms: quantileMs(durations, 0.99),
-  };
+  return { ...all.counts(), pools: Object.fromEntries(pools) };
 }
 
 function tenOf(second: number, seen: BackendTens): StatsTenSeconds {
@@ -136,8 +168,7 @@ function tenOf(second: number, seen: BackendTens): StatsTenSeconds {
       // A body may break off after the interval in which its attempt was counted.
       attempts: Math.max(attempts, failed),
       failed,
-      p50Ms: quantileMs(durations, 0.5),
-      p99Ms: quantileMs(durations, 0.99),
+      ...latencyOf(durations),
     };
     pools.set(pool, [...(pools.get(pool) ?? []), [backend, figures]]);
   }
@@ -201,9 +232,7 @@ export function buildStats({
       all: quantilesOf(all),
       pools: Object.fromEntries([...byPool].map(([pool, histogram]) => [pool, quantilesOf(histogram)])),
     },
-    seconds: ring.seconds.flatMap(([second, counters]) =>
-      second > after ? [pointOf(second, counters)] : [],
-    ),
+    seconds: pointsOf(ring.seconds, after),
     // The ten seconds that include `after` may still change.
     tens: ring.tens.flatMap(([second, backends]) => (second + 10 > after ? [tenOf(second, backends)] : [])),
     inFlight,

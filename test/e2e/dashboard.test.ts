@@ -1,7 +1,5 @@
 // The dashboard as an operator uses it, in a real browser: one product and one page for the whole file, step after step.
 // @module-tag slow
-import { join } from 'node:path';
-import axe from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
@@ -9,14 +7,12 @@ import { startBrowser } from '../support/browser.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
+import { expectSoundPage } from '../support/sound-page.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const READ_TOKEN = 'test-read-token';
 /** Any text may be the id of a route. */
 const HOSTILE = `<img src=x onerror=alert(1)>\u202e${'long'.repeat(20)}`;
-
-/** A folder for screenshots of every view, in three widths and both themes; without it none are taken. */
-const PICTURES = process.env.ROUNDEL_TEST_PICTURES;
 
 describe('the dashboard in a browser', needs('chromium'), () => {
   let product: Product;
@@ -70,33 +66,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     page.getByRole('navigation', { name: 'Views' }).getByText(view, { exact: true }).click();
   const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
   const see = (text: string | RegExp) => page.getByText(text).first().waitFor();
-
-  /** Checks accessibility, and that nothing is wider than the window on narrow and wide screens. */
-  async function expectSound(view: string): Promise<void> {
-    for (const width of [360, 2_560, 1_280]) {
-      await page.setViewportSize({ width, height: 900 });
-      const needed = await page.evaluate('document.documentElement.scrollWidth');
-      expect([view, width, needed]).toEqual([view, width, width]);
-      if (PICTURES !== undefined) await takePictures(`${view}-${width}`);
-    }
-    // By the browser's own tools, which the page's policy does not bind.
-    await page.evaluate(axe.source);
-    const violations = await page.evaluate(async () => {
-      const { axe: checker } = globalThis as unknown as { axe: typeof axe };
-      const { violations: found } = await checker.run();
-      return found.map(
-        ({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html.slice(0, 200)).join(' | ')}`,
-      );
-    });
-    expect([view, ...violations]).toEqual([view]);
-  }
-
-  async function takePictures(name: string): Promise<void> {
-    for (const colorScheme of ['dark', 'light'] as const) {
-      await page.emulateMedia({ colorScheme });
-      await page.screenshot({ path: join(PICTURES ?? '', `${name}-${colorScheme}.png`), fullPage: true });
-    }
-  }
+  const expectSound = (view: string) => expectSoundPage(page, view);
 
   it('prompts for a token, and refuses a wrong one', async () => {
     await page.getByRole('heading', { name: 'Sign in' }).waitFor();

@@ -1,19 +1,19 @@
-// The Cache view: cache outcomes, the most requested URLs and tags, hit ratios by route, and purging.
+// The Cache view: cache outcomes, the most requested URLs and tags, hit ratios by route, why responses are not cached,
+// and purging.
 import { useMemo, useState } from 'preact/hooks';
-import { plain } from '../../../core/text/plain-text.ts';
 import { shards, stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
+import { RouteName } from '../../parts/route-name.tsx';
 import { Section } from '../../parts/section.tsx';
+import { Since } from '../../parts/since.tsx';
 import { Plot } from '../../plots/plot.tsx';
 import { scaleOf, seriesOf } from '../../plots/series.ts';
 import { bytes, compact, count, formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
-import { WallClock } from '../../words/times.ts';
 import { TopTags, TopUrls } from './demand.tsx';
-import { hitRatio, MEANINGS, outcomeLines, outcomesOf } from './outcomes.ts';
+import { hitRatio, notCacheableRatio, outcomeLines, outcomesOf } from './outcomes.ts';
 import { Purge } from './purge.tsx';
 import type { PurgePrefill } from './purge-request.ts';
-
-const clock = new WallClock();
+import { NotCachedRoutes, NotCachedUrls } from './why-not-cached.tsx';
 
 export function Cache() {
   const { mayRead, mayPurge } = useRights();
@@ -36,12 +36,14 @@ export function Cache() {
         <div class="stack">
           <Outcomes />
           <TopUrls onPurge={onPurge} />
-          <Routes />
+          <NotCachedUrls />
         </div>
         <div class="stack">
           {mayPurge && <Purge prefill={prefill} />}
           <TopTags onPurge={onPurge} />
           <Totals />
+          <Routes />
+          <NotCachedRoutes />
         </div>
       </div>
     </>
@@ -95,7 +97,7 @@ function Routes() {
   const { value } = useFeed(stats);
   const routes = Object.entries(value?.totals.routes ?? {}).sort(([, a], [, b]) => b.requests - a.requests);
   return (
-    <Section title="Routes" note={<Since />}>
+    <Section title="Routes" note={<Since at={value?.since} />}>
       {routes.length === 0 ? (
         <p class="soft">No requests yet.</p>
       ) : (
@@ -105,20 +107,20 @@ function Routes() {
               <th>Route</th>
               <th class="num">Requests</th>
               <th class="num">Hit ratio</th>
+              <th class="num">Not cacheable</th>
             </tr>
           </thead>
           <tbody>
             {routes.map(([route, counts]) => (
               <tr key={route}>
                 <th scope="row" class="free">
-                  <span class="cut" title={plain(route)}>
-                    {route === '' ? 'no route' : plain(route)}
-                  </span>
+                  <RouteName route={route} />
                 </th>
                 <td class="num">{formatInteger(counts.requests)}</td>
                 <td class="num">
                   {hitRatio(counts) === null ? <span class="soft">no cache</span> : percent(hitRatio(counts))}
                 </td>
+                <td class="num">{percent(notCacheableRatio(counts))}</td>
               </tr>
             ))}
           </tbody>
@@ -131,15 +133,15 @@ function Routes() {
 function Totals() {
   const { value } = useFeed(stats);
   return (
-    <Section title="Outcomes" note={<Since />}>
+    <Section title="Outcomes" note={<Since at={value?.since} />}>
       <table>
         <tbody>
-          {outcomesOf(value?.totals ?? { cache: {} }).map(({ word, requests, ratio }) => (
-            <tr key={word}>
+          {outcomesOf(value?.totals ?? { cache: {} }).map(({ outcome, line, meaning, requests, ratio }) => (
+            <tr key={outcome}>
               <th scope="row" class="whole">
-                {word === 'none' ? 'no cache' : word}
+                {line}
               </th>
-              <td class="soft">{MEANINGS[word] ?? ''}</td>
+              <td class="soft">{meaning}</td>
               <td class="num">{formatInteger(requests)}</td>
               <td class="num">{percent(ratio)}</td>
             </tr>
@@ -148,10 +150,4 @@ function Totals() {
       </table>
     </Section>
   );
-}
-
-function Since() {
-  const since = useFeed(stats).value?.since;
-  const nowMs = useNow();
-  return <>{since === undefined ? '' : `since ${clock.moment(since, nowMs)}`}</>;
 }

@@ -1,38 +1,34 @@
-// Formats the most requested URLs and cache tags for the tables of the Cache view, and detects names that cannot be
-// purged as shown, because they are truncated or lack query values.
+// Prepares the most requested URLs and cache tags for the Cache view, and detects names that cannot be purged because
+// they are truncated.
 
-import type { Demand } from '../../../core/api/telemetry.ts';
+import type { NotCachedCounts } from '../../../core/api/diagnostics.ts';
+import type { CacheUse, Demand } from '../../../core/api/telemetry.ts';
 import { formatInteger } from '../../words/numbers.ts';
 
 /** What one table shows of each row. */
 export interface DemandRow extends Demand {
   /** The whole URL or tag. */
   readonly name: string;
-  /** The name without the prefix that all rows share. */
-  readonly short: string;
 }
-
-const ORIGIN = /^https?:\/\/[^/]+/;
-/** A parameter of the query without a value. */
-const VALUELESS = /([?&][^=&]*=)(?=&|$)/g;
-const ELLIPSIS = '…';
-
-/** The scheme and host of all URLs; null if they differ. */
-export function sharedOrigin(urls: readonly string[]): string | null {
-  const origins = new Set(urls.map((url) => ORIGIN.exec(url)?.[0] ?? ''));
-  const [first = ''] = origins;
-  return origins.size === 1 && first !== '' ? first : null;
-}
-
-/** The edge does not report most query values. */
-export const lacksValues = (url: string): boolean => url.search(VALUELESS) !== -1;
-
-/** Marks omitted query values: "/find?q=…". */
-export const withGaps = (url: string): string => url.replaceAll(VALUELESS, `$1${ELLIPSIS}`);
 
 /** The edge truncates very long names, and nothing can be purged by those. */
-export const isTruncated = (name: string): boolean => name.endsWith(ELLIPSIS);
+export const isTruncated = (name: string): boolean => name.endsWith('…');
 
 /** "1,204", or "1,204+" if there may be clearly more. */
 export const requestsText = ({ requests, missedMax }: Demand): string =>
   `${formatInteger(requests)}${missedMax > requests / 20 ? '+' : ''}`;
+
+export interface NotCachedUrl {
+  readonly url: string;
+  readonly route?: string;
+  readonly reasons: NotCachedCounts;
+}
+
+/** The URLs that are not cached most often, and then any other top URL that has a reason. */
+export function notCachedUrls({ urls, notCached }: Pick<CacheUse, 'urls' | 'notCached'>): NotCachedUrl[] {
+  const listed = notCached?.urls ?? [];
+  const others = urls.flatMap(({ url, notCached: reasons }) =>
+    reasons === undefined || listed.some((one) => one.url === url) ? [] : { url, reasons },
+  );
+  return [...listed, ...others];
+}

@@ -1,15 +1,16 @@
 // The most requested URLs and cache tags, each with a purge button.
 
+import type { ComponentChildren } from 'preact';
 import { plain } from '../../../core/text/plain-text.ts';
 import { cacheUse } from '../../api/feeds.ts';
-import { useFeed, useNow } from '../../api/hooks.ts';
+import { useFeed } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
+import { Since } from '../../parts/since.tsx';
+import { UrlLink } from '../../parts/url-link.tsx';
 import { percent } from '../../words/numbers.ts';
-import { WallClock } from '../../words/times.ts';
-import { type DemandRow, isTruncated, requestsText, sharedOrigin, withGaps } from './demand-text.ts';
+import { sharedOrigin, urlHeading } from '../../words/urls.ts';
+import { type DemandRow, isTruncated, requestsText } from './demand-text.ts';
 import type { PurgePrefill } from './purge-request.ts';
-
-const clock = new WallClock();
 
 export interface DemandProps {
   /** null if the reader may not purge. */
@@ -21,17 +22,14 @@ export function TopUrls({ onPurge }: DemandProps) {
   const urls = value?.urls ?? [];
   const origin = sharedOrigin(urls.map(({ url }) => url));
   return (
-    <Section title="Top URLs" note={<Since />} error={error}>
+    <Section title="Top URLs" note={<Since at={value?.since} />} error={error}>
       {value !== null && urls.length === 0 && (
         <p class="soft">No requests to cached routes in the last 30 minutes.</p>
       )}
       <DemandTable
-        head={origin === null ? 'URL' : `URL at ${plain(origin)}`}
-        rows={urls.map((one) => ({
-          ...one,
-          name: one.url,
-          short: withGaps(one.url.slice(origin?.length ?? 0)),
-        }))}
+        head={urlHeading(origin)}
+        rows={urls.map((one) => ({ ...one, name: one.url }))}
+        labelOf={(url) => <UrlLink url={url} origin={origin} />}
         onPurge={onPurge && ((text) => onPurge({ selector: 'urls', text }))}
       />
     </Section>
@@ -42,15 +40,21 @@ export function TopTags({ onPurge }: DemandProps) {
   const { value, error } = useFeed(cacheUse);
   const tags = value?.tags ?? [];
   return (
-    <Section title="Top tags" note={<Since />} error={error}>
+    <Section title="Top tags" note={<Since at={value?.since} />} error={error}>
       {value !== null && tags.length === 0 && (
         <p class="soft">
-          No tagged responses were requested. Origins set tags in the <code>Cache-Tag</code> header.
+          No tagged responses were requested. Origins set tags in the{' '}
+          <code class="whole">Roundel-Cache-Tag</code> header.
         </p>
       )}
       <DemandTable
         head="Tag"
-        rows={tags.map((one) => ({ ...one, name: one.tag, short: one.tag }))}
+        rows={tags.map((one) => ({ ...one, name: one.tag }))}
+        labelOf={(tag) => (
+          <span class="cut" title={plain(tag)}>
+            {plain(tag)}
+          </span>
+        )}
         onPurge={onPurge && ((text) => onPurge({ selector: 'tags', text }))}
       />
     </Section>
@@ -60,10 +64,11 @@ export function TopTags({ onPurge }: DemandProps) {
 interface DemandTableProps {
   readonly head: string;
   readonly rows: readonly DemandRow[];
+  readonly labelOf: (name: string) => ComponentChildren;
   readonly onPurge: ((name: string) => void) | null;
 }
 
-function DemandTable({ head, rows, onPurge }: DemandTableProps) {
+function DemandTable({ head, rows, labelOf, onPurge }: DemandTableProps) {
   if (rows.length === 0) return null;
   return (
     <table>
@@ -85,9 +90,7 @@ function DemandTable({ head, rows, onPurge }: DemandTableProps) {
         {rows.map((row) => (
           <tr key={row.name}>
             <th scope="row" class="free">
-              <span class="cut" title={plain(row.name)}>
-                {plain(row.short)}
-              </span>
+              {labelOf(row.name)}
             </th>
             <td class="num" title={row.missedMax > 0 ? `at most ${row.missedMax} more` : undefined}>
               {requestsText(row)}
@@ -112,10 +115,4 @@ function DemandTable({ head, rows, onPurge }: DemandTableProps) {
       </tbody>
     </table>
   );
-}
-
-function Since() {
-  const since = useFeed(cacheUse).value?.since ?? null;
-  const nowMs = useNow();
-  return <>{since === null ? '' : `since ${clock.moment(since, nowMs)}`}</>;
 }

@@ -2,34 +2,65 @@
 // stale and so on, as in RFC 9211).
 
 import type { Counts, Stats } from '../../../core/api/telemetry.ts';
-import type { Line } from '../../plots/series.ts';
+import { type Line, ownValue } from '../../plots/series.ts';
 
-/** By outcome, in plain words. */
-export const MEANINGS: Readonly<Record<string, string>> = {
-  hit: 'served from the cache',
-  'uri-miss': 'not cached yet',
-  'vary-miss': 'cached, but for other request headers',
-  miss: 'not cached',
-  stale: 'cached, but expired',
-  bypass: 'the route or the request bypasses the cache',
-  method: 'the method is not cacheable',
-  request: 'the client asked for a fresh response',
-  partial: 'only another range is cached',
-  none: 'on routes without a cache',
+type CacheCounts = Pick<Counts, 'cache' | 'notCached'>;
+
+/** Always these four in this order, so that each keeps its colour. */
+const LINES = ['hit', 'miss', 'stale', 'not cacheable'] as const;
+type LineName = (typeof LINES)[number];
+
+/** Stands for all requests that have a reason why they are not cached, whatever their lookup found. */
+const WITH_REASON = 'with-reason';
+
+/** By outcome: the line that counts it, and what it means. */
+const OUTCOMES: Readonly<Record<string, readonly [line: LineName, meaning: string]>> = {
+  hit: ['hit', 'served from the cache'],
+  'uri-miss': ['miss', 'not cached yet'],
+  'vary-miss': ['miss', 'cached, but for other request headers'],
+  request: ['miss', 'the client asked for a fresh response'],
+  partial: ['miss', 'only another range is cached'],
+  stale: ['stale', 'cached, but expired'],
+  [WITH_REASON]: ['not cacheable', 'for the reasons under “Why not cached”'],
+  bypass: ['not cacheable', 'the request bypasses the cache'],
+  method: ['not cacheable', 'only GET and HEAD are cached'],
+  none: ['not cacheable', 'on routes without a cache'],
 };
 
 export interface OutcomeCount {
-  readonly word: string;
+  readonly outcome: string;
+  readonly line: LineName;
+  readonly meaning: string;
   readonly requests: number;
   readonly ratio: number;
 }
 
-/** The most frequent first. */
-export function outcomesOf({ cache }: Pick<Counts, 'cache'>): OutcomeCount[] {
-  const all = Object.values(cache).reduce((sum, requests) => sum + requests, 0);
-  return Object.entries(cache)
-    .map(([word, requests]) => ({ word, requests, ratio: all === 0 ? 0 : requests / all }))
-    .sort((a, b) => b.requests - a.requests || (a.word < b.word ? -1 : 1));
+/** The most frequent first. Each request is counted once. */
+export function outcomesOf({ cache, notCached }: CacheCounts): OutcomeCount[] {
+  const counts = new Map<string, number>();
+  let all = 0;
+  for (const [outcome, requests] of Object.entries(cache)) {
+    // A body may outgrow the cache after the interval in which its request was counted.
+    const withReason = outcome === 'hit' ? 0 : Math.min(requests, ownValue(notCached, outcome) ?? 0);
+    counts.set(outcome, requests - withReason);
+    counts.set(WITH_REASON, (counts.get(WITH_REASON) ?? 0) + withReason);
+    all += requests;
+  }
+  return [...counts]
+    .filter(([, requests]) => requests > 0)
+    .map(([outcome, requests]) => {
+      const [line, meaning] = ownValue(OUTCOMES, outcome) ?? ['miss', 'not cached'];
+      return { outcome, line, meaning, requests, ratio: requests / all };
+    })
+    .sort((a, b) => b.requests - a.requests || (a.outcome < b.outcome ? -1 : 1));
+}
+
+const requestsOn = (name: LineName, outcomes: readonly OutcomeCount[]): number =>
+  outcomes.reduce((sum, { line, requests }) => (line === name ? sum + requests : sum), 0);
+
+/** The share of all requests that the chart counts as not cacheable; null if there were none. */
+export function notCacheableRatio(counts: CacheCounts & Pick<Counts, 'requests'>): number | null {
+  return counts.requests === 0 ? null : requestsOn('not cacheable', outcomesOf(counts)) / counts.requests;
 }
 
 /** Null if the route had no cache lookups. */
@@ -41,15 +72,6 @@ export function hitRatio({ cache }: Pick<Counts, 'cache'>): number | null {
   return lookups === 0 ? null : (cache.hit ?? 0) / lookups;
 }
 
-/** Always these four in this order, so that each keeps its colour. */
-const LINES = ['hit', 'miss', 'stale', 'not cacheable'] as const;
-type LineName = (typeof LINES)[number];
-
-function lineOf(outcome: string): LineName {
-  if (outcome === 'hit' || outcome === 'stale') return outcome;
-  return ['none', 'bypass', 'method'].includes(outcome) ? 'not cacheable' : 'miss';
-}
-
 const SMOOTHED_S = 10;
 
 /** Requests a second, each point the mean of ten seconds. Together the lines count every request. */
@@ -58,23 +80,24 @@ export function outcomeLines(
   seconds: readonly number[],
 ): { readonly name: LineName; readonly points: Line }[] {
   const first = stats?.seconds[0]?.second ?? Number.POSITIVE_INFINITY;
-  const counted = (stats?.seconds ?? []).filter(({ second }) => second > (seconds[0] ?? 0) - SMOOTHED_S);
-  return LINES.map((name) => {
-    const bySecond = new Map(
-      counted.map(({ second, cache }) => [
-        second,
-        Object.entries(cache).reduce(
-          (sum, [outcome, requests]) => sum + (lineOf(outcome) === name ? requests : 0),
-          0,
-        ),
-      ]),
-    );
-    const points = seconds.map((second) => {
-      if (second < first) return null;
-      let sum = 0;
-      for (let at = second - SMOOTHED_S + 1; at <= second; at++) sum += bySecond.get(at) ?? 0;
-      return sum / SMOOTHED_S;
+  const bySecond = new Map((stats?.seconds ?? []).map((one) => [one.second, one]));
+  const windows = seconds.map((second) => {
+    if (second < first) return null;
+    const counted = Array.from({ length: SMOOTHED_S }, (_, ago) => bySecond.get(second - ago));
+    return outcomesOf({
+      cache: sumOf(counted.map((one) => one?.cache)),
+      notCached: sumOf(counted.map((one) => one?.notCached)),
     });
-    return { name, points };
   });
+  return LINES.map((name) => ({
+    name,
+    points: windows.map((outcomes) => outcomes && requestsOn(name, outcomes) / SMOOTHED_S),
+  }));
+}
+
+function sumOf(all: readonly CacheCounts['notCached'][]): Counts['cache'] {
+  const sums = new Map<string, number>();
+  for (const [outcome, requests] of all.flatMap((counts) => Object.entries(counts ?? {})))
+    sums.set(outcome, (sums.get(outcome) ?? 0) + requests);
+  return Object.fromEntries(sums);
 }

@@ -40,3 +40,9 @@ export function previewText({ matched }: PurgePreview): string {
   if (matched === 0) return 'No entries match.';
   return `${count(matched, 'entry matches', 'entries match')}. Nothing is purged yet.`;
 }
+
+/** The prefix that someone who writes `*` as a wildcard means; null if there is none. A purge takes `*` literally. */
+export function intendedPrefix({ selector, text }: PurgePrefill): string | null {
+  if (selector !== 'urls' && selector !== 'prefixes') return null;
+  return /^([^*]+)\*/.exec(text.trim())?.[1] ?? null;
+}

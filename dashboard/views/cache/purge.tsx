@@ -3,13 +3,21 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Purged, PurgePreview } from '../../../core/api/purge.ts';
+import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, formatInteger, NARROW_SPACE } from '../../words/numbers.ts';
-import { lacksValues } from './demand-text.ts';
-import { type PurgePrefill, previewText, purgeRequest, SELECTORS, type Selector } from './purge-request.ts';
+import { lacksValues } from '../../words/urls.ts';
+import {
+  intendedPrefix,
+  type PurgePrefill,
+  previewText,
+  purgeRequest,
+  SELECTORS,
+  type Selector,
+} from './purge-request.ts';
 
 export interface PurgeProps {
   /** Fills the form whenever it changes. */
@@ -48,12 +56,15 @@ export function Purge({ prefill = null }: PurgeProps) {
     setPreview(await action.run(() => api.previewPurge(selection)));
   };
   const needsQueryValues = selector === 'urls' && text === prefill?.text && lacksValues(text);
-  useEffect(() => {
-    if (prefill === null) return;
-    choose(prefill.selector);
-    setText(prefill.text);
+  const prefix = (done ?? preview)?.matched === 0 ? intendedPrefix({ selector, text }) : null;
+  const fill = (input: PurgePrefill) => {
+    choose(input.selector);
+    setText(input.text);
     isFocusDue.current = true;
-    if (prefill.selector === 'tags' || !lacksValues(prefill.text)) void countFirst(prefill);
+    if (input.selector !== 'urls' || !lacksValues(input.text)) void countFirst(input);
+  };
+  useEffect(() => {
+    if (prefill !== null) fill(prefill);
   }, [prefill]);
   // If "everything" was selected before, the field appears only with the next render.
   useEffect(() => {
@@ -131,6 +142,16 @@ export function Purge({ prefill = null }: PurgeProps) {
         {preview !== null && <p>{previewText(preview)}</p>}
         {isArmed && <p class="warn">All traffic goes to the origins until the cache is warm again.</p>}
         {done !== null && <Result done={done} />}
+        {prefix !== null && (
+          <p>
+            <code>*</code> is not a wildcard. To purge every URL that begins with <code>{plain(prefix)}</code>
+            ,{' '}
+            <button type="button" class="plain" onClick={() => fill({ selector: 'prefixes', text: prefix })}>
+              use it as a prefix
+            </button>
+            .
+          </p>
+        )}
       </div>
       {action.error !== null && <Failure error={action.error} />}
       {action.error?.problem?.purgeId != null && (

@@ -1,11 +1,12 @@
 // The Explain view: the user describes a request, and the edge reports where it would go and why, without contacting
 // any backend. It also shows the recorded explanations of real requests.
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { passedOverRows } from '../../../core/status/explanation-text.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
+import { ExplainedNotCached } from '../../parts/not-cached.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
@@ -18,7 +19,16 @@ import { mismatchText } from './terms.ts';
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 const ROUTES_SHOWN = 8;
 
-export function Explain() {
+/** A link such as `#explain/GET/URL` fills the form and submits it. */
+export function Explain({
+  chosen: [linkedMethod = 'GET', linkedUrl],
+}: {
+  readonly chosen: readonly string[];
+}) {
+  const formElement = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    if (linkedUrl !== undefined) formElement.current?.requestSubmit();
+  }, [linkedMethod, linkedUrl]);
   const action = useAction();
   const [explained, setExplained] = useState<Explained | Explanation | null>(null);
   const [problem, setProblem] = useState('');
@@ -44,10 +54,10 @@ export function Explain() {
         <h1>Explain</h1>
         <p class="soft">Where a request would go, and why. Sends nothing.</p>
       </div>
-      <form onSubmit={(event) => void submit(event)}>
+      <form key={`${linkedMethod} ${linkedUrl}`} ref={formElement} onSubmit={(event) => void submit(event)}>
         <div class="form">
           <select name="method" aria-label="Method">
-            {METHODS.map((method) => (
+            {[...new Set([linkedMethod, ...METHODS])].map((method) => (
               <option key={method}>{method}</option>
             ))}
           </select>
@@ -57,7 +67,7 @@ export function Explain() {
             aria-label="URL"
             type="url"
             required
-            defaultValue={`${location.origin}/`}
+            defaultValue={linkedUrl ?? `${location.origin}/`}
           />
           <button type="submit" class="do main" disabled={action.isBlocked}>
             Explain
@@ -119,6 +129,7 @@ function ExplainResult({ explained }: { readonly explained: Explained | Explanat
           />
         </details>
       )}
+      <ExplainedNotCached notCached={explained.notCached} />
       {candidates.length > 0 && <Candidates explained={explained} />}
       {'attempts' in explained && <Attempts explanation={explained} />}
       {explained.passedOver.length > 0 && <PassedOver explained={explained} />}

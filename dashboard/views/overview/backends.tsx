@@ -55,6 +55,7 @@ export function Backends() {
         </table>
       )}
       {showAll}
+      {shown.length > 0 && <p class="soft small after">Requests, failures and latency cover ten seconds.</p>}
     </Section>
   );
 }

@@ -9,6 +9,8 @@ import { WallClock } from '../../words/times.ts';
 
 const clock = new WallClock();
 const CHANGES_SHOWN = 6;
+/** Every deployment begins with an empty configuration. Rolling back to it would take the site down. */
+const EMPTY_VERSION = 1;
 
 export function LatestChange() {
   const { value, error } = useFeed(config);
@@ -22,7 +24,7 @@ export function LatestChange() {
         <div class="grow">
           <VersionChanges version={value.version} max={CHANGES_SHOWN} />
         </div>
-        {mayChange && value.version > 1 && (
+        {mayChange && value.version - 1 > EMPTY_VERSION && (
           <a class="do" href={linkTo('configuration', value.version - 1)}>
             Roll back to {value.version - 1} …
           </a>

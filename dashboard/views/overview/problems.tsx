@@ -55,7 +55,7 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
       {isGroup ? (
         <GroupTodo group={row} isOpen={isOpen} onToggle={() => setOpen(!isOpen)} />
       ) : (
-        <Todo text={row.todo} />
+        <Todo text={row.todo} isTraffic={subject === 'traffic'} />
       )}
       <p class="when num soft">{since === null ? '' : `for ${formatTimeSpan(nowMs - since)}`}</p>
       {isGroup && isOpen && (
@@ -114,7 +114,8 @@ function Linked({
   readonly to: string | null;
 }) {
   const name = subject === 'config' ? 'configuration' : subject.replace(/^shard-(?=\d+$)/, 'Shard ');
-  const at = to === null ? -1 : text.indexOf(name);
+  // The sentence about traffic does not name its subject, but may quote a URL that contains the word.
+  const at = to === null || subject === 'traffic' ? -1 : text.indexOf(name);
   if (to === null || at < 0) return text;
   return (
     <>
@@ -125,14 +126,14 @@ function Linked({
   );
 }
 
-function Todo({ text }: { readonly text: string }) {
+function Todo({ text, isTraffic }: { readonly text: string; readonly isTraffic: boolean }) {
   return (
     <p class="todo">
       {piecesOf(text).map(({ type, text: piece }) => {
         if (type === 'text') return piece;
         return type === 'command' ? <Command key={piece} text={piece} /> : <code key={piece}>{piece}</code>;
       })}
-      .
+      . {isTraffic && <a href={linkTo('traffic')}>Show the failed requests</a>}
     </p>
   );
 }

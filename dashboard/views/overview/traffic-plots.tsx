@@ -4,6 +4,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { PAGE_KEEPS_S } from '../../api/join-stats.ts';
+import { linkTo } from '../../browser/route.ts';
 import { Plot } from '../../plots/plot.tsx';
 import { latest, PLOTTED_S, recentMean, scaleOf, seriesOf } from '../../plots/series.ts';
 import {
@@ -36,6 +37,7 @@ export function TrafficPlots() {
       <div class="plots">
         <Plot
           name="Error ratio"
+          to={linkTo('traffic')}
           seconds={seconds}
           lines={[{ name: 'errors', points: errorRatio }]}
           scale={{ mark: ERROR_LIMIT, top: topOf(errors) }}
@@ -50,6 +52,7 @@ export function TrafficPlots() {
         />
         <Plot
           name="Latency, p99"
+          to={linkTo('traffic')}
           seconds={seconds}
           lines={[
             { name: 'p99', points: p99Ms },
@@ -57,7 +60,7 @@ export function TrafficPlots() {
           ]}
           scale={slow}
           marks={{ reference: duration(slow.mark), problemSince }}
-          now={recentMean(p99Ms) ?? latest(p99Ms)}
+          now={latest(p99Ms)}
           format={(value) =>
             withUnit(value === null ? null : value < 10 ? formatDecimal(value) : formatInteger(value), 'ms')
           }
@@ -91,7 +94,8 @@ export function TrafficPlots() {
           <option value={PAGE_KEEPS_S}>Last hour, while this page is open</option>
         </select>
         <span>
-          Ratios cover one minute: 5xx of all requests, hits of cache lookups.
+          Ratios and latency cover one minute, throughput five seconds. Errors are 5xx and truncated
+          responses.
           {problemSince !== null &&
             problemSince > (seconds[0] ?? 0) &&
             ' The dotted line marks the start of the problem.'}

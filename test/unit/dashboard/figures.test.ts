@@ -23,7 +23,8 @@ const second = (ago: number, requests: number, failed = 0, hits = 0): StatsSecon
   cache: { hit: hits, none: requests - hits },
   pools: {},
   p50Ms: 1,
-  p99Ms: 10 * requests,
+  p99Ms: 2,
+  minute: { p50Ms: 1, p99Ms: 10 * requests },
 });
 const statsOf = (seconds: readonly StatsSecond[], more: Partial<Stats> = {}): Stats => ({
   at: NOW_S * 1_000,
@@ -61,6 +62,13 @@ describe('the lines', () => {
     expect(errorRatio.at(1 - 5)).toBeCloseTo(1 / 20);
     expect(hitRatio.at(1 - 30)).toBe(1);
     expect(seriesOf(statsOf([]), NOW_S * 1_000).errorRatio.at(-1)).toBeNull();
+  });
+
+  it('count truncated responses as errors, also after their requests, but never above 100 %', () => {
+    const ratio = (...seconds: StatsSecond[]) => latest(seriesOf(statsOf(seconds), NOW_S * 1_000).errorRatio);
+    expect(ratio({ ...second(5, 10, 1), truncated: 3 })).toBe(0.4);
+    expect(ratio(second(30, 10), { ...second(5, 0), truncated: 5 })).toBe(0.5);
+    expect(ratio(second(90, 10), { ...second(5, 1), truncated: 10 })).toBe(1);
   });
 
   it('have gaps where there were no requests, and a dot for a single second', () => {

@@ -62,14 +62,29 @@ describe('routes', () => {
     const links = ['shop/a/b', 'shop', 'shard-3', 'config', 'traffic', 'gone'].map((one) =>
       linkOfSubject(one, ['shop']),
     );
-    expect(links).toEqual(['#pools/shop/a%2Fb', '#pools/shop', '#shards/3', '#configuration', null, null]);
+    expect(links).toEqual([
+      '#pools/shop/a%2Fb',
+      '#pools/shop',
+      '#shards/3',
+      '#configuration',
+      '#traffic',
+      null,
+    ]);
   });
 });
 
 it('each token sees the views that it may use', () => {
   const seen = (role: Parameters<typeof rightsOf>[0][number]) => viewsFor(rightsOf([role]));
-  expect(seen('admin')).toHaveLength(7);
-  expect(seen('read')).toEqual(['overview', 'pools', 'cache', 'shards', 'configuration', 'explain']);
+  expect(seen('admin')).toHaveLength(8);
+  expect(seen('read')).toEqual([
+    'overview',
+    'traffic',
+    'pools',
+    'cache',
+    'shards',
+    'configuration',
+    'explain',
+  ]);
   expect(seen('purge')).toEqual(['cache']);
   expect(seen('kv')).toEqual(['data']);
 });

@@ -5,15 +5,14 @@ import type { Shard, ShardReplica } from '../../../core/api/status.ts';
 import { joinEvents } from '../../../dashboard/api/join-events.ts';
 import { linesOf } from '../../../dashboard/parts/event-lines.ts';
 import { replicaColumns } from '../../../dashboard/parts/replica-columns.ts';
+import { isTruncated, notCachedUrls, requestsText } from '../../../dashboard/views/cache/demand-text.ts';
 import {
-  isTruncated,
-  lacksValues,
-  requestsText,
-  sharedOrigin,
-  withGaps,
-} from '../../../dashboard/views/cache/demand-text.ts';
-import { hitRatio, outcomeLines, outcomesOf } from '../../../dashboard/views/cache/outcomes.ts';
-import { purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
+  hitRatio,
+  notCacheableRatio,
+  outcomeLines,
+  outcomesOf,
+} from '../../../dashboard/views/cache/outcomes.ts';
+import { intendedPrefix, purgeRequest } from '../../../dashboard/views/cache/purge-request.ts';
 import { candidateSummary } from '../../../dashboard/views/explain/candidate-summary.ts';
 import { parseHeaders } from '../../../dashboard/views/explain/parse-headers.ts';
 import { stopsOf } from '../../../dashboard/views/explain/stops.ts';
@@ -25,6 +24,7 @@ import {
   RULES,
 } from '../../../dashboard/views/explain/terms.ts';
 import { checkReset, checkResync } from '../../../dashboard/views/shards/repairs.ts';
+import { lacksValues, sharedOrigin, withGaps } from '../../../dashboard/words/urls.ts';
 import { EDGE_ERRORS } from '../../../worker/data-plane/request/edge-error.ts';
 
 describe('events', () => {
@@ -202,7 +202,30 @@ it('a purge selects what was written, and never all by an empty field', () => {
   expect(purgeRequest('all', 'ignored', false)).toEqual({ all: true });
 });
 
+it('a purge with a wildcard is offered the prefix before it', () => {
+  const prefixOf = (text: string) => intendedPrefix({ selector: 'urls', text });
+  expect([' https://a.test/p/* ', 'https://a.test/*/b*', 'https://a.test/p', '*'].map(prefixOf)).toEqual([
+    'https://a.test/p/',
+    'https://a.test/',
+    null,
+    null,
+  ]);
+  expect(intendedPrefix({ selector: 'tags', text: 'p*' })).toBeNull();
+});
+
 describe('the most requested URLs', () => {
+  it('are each listed once with their reasons, also if others are not cached more often', () => {
+    const reasons = [{ reason: 'private', header: null, cause: '', remedy: '', requests: 1, lastAt: 0 }];
+    const demand = { requests: 9, hits: 0, missedMax: 0 };
+    const urls = [
+      { ...demand, url: '/rarely', notCached: reasons },
+      { ...demand, url: '/cached' },
+      { ...demand, url: '/often', notCached: reasons },
+    ];
+    const notCached = { since: 0, routes: [], urls: [{ route: 'site', url: '/often', reasons }] };
+    expect(notCachedUrls({ urls, notCached }).map(({ url }) => url)).toEqual(['/often', '/rarely']);
+  });
+
   it('leaves out the origin that all URLs share', () => {
     expect(sharedOrigin(['https://a.test/', 'https://a.test/b?c=http://d/'])).toBe('https://a.test');
     expect(sharedOrigin(['https://a.test/', 'http://a.test/'])).toBeNull();
@@ -233,9 +256,34 @@ describe('the outcomes of the cache', () => {
       0.75,
       null,
     ]);
-    expect(outcomesOf({ cache: { stale: 1, hit: 3 } }).map(({ word, ratio }) => [word, ratio])).toEqual([
+    expect(outcomesOf({ cache: { stale: 1, hit: 3 } }).map(({ line, ratio }) => [line, ratio])).toEqual([
       ['hit', 0.75],
       ['stale', 0.25],
+    ]);
+  });
+
+  it('count a miss as not cacheable if it has a reason, and every request once', () => {
+    const cache = { hit: 10, 'uri-miss': 50, stale: 20, bypass: 15, none: 5 };
+    const counts = { requests: 100, cache, notCached: { 'uri-miss': 45, stale: 30, bypass: 15 } };
+    expect(outcomesOf(counts).map(({ line, requests }) => [line, requests])).toEqual([
+      ['not cacheable', 80],
+      ['hit', 10],
+      ['not cacheable', 5],
+      ['miss', 5],
+    ]);
+    expect(notCacheableRatio(counts)).toBe(0.85);
+  });
+
+  it('move a miss to the line of those not cacheable, also if its reason comes seconds later', () => {
+    const idle = { requests: 0, statuses: {}, cache: {}, pools: {}, p50Ms: null, p99Ms: null };
+    const seconds = [
+      { ...idle, second: 5, requests: 30, cache: { 'uri-miss': 30 }, notCached: { 'uri-miss': 10 } },
+      { ...idle, second: 7, notCached: { 'uri-miss': 10 } },
+    ];
+    const [, miss, , notCacheable] = outcomeLines({ seconds }, [5, 7, 15]);
+    expect([miss?.points, notCacheable?.points]).toEqual([
+      [2, 1, 0],
+      [1, 2, 0],
     ]);
   });
 

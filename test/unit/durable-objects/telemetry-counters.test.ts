@@ -125,6 +125,7 @@ describe('the statistics', () => {
         pools: { web: 7 },
         p50Ms: expect.closeTo(1, 0),
         p99Ms: expect.closeTo(100, -1),
+        minute: { p50Ms: expect.closeTo(1, 0), p99Ms: expect.closeTo(100, -1) },
       },
     ]);
     expect(stats.shards).toEqual({
@@ -138,4 +139,43 @@ describe('the statistics', () => {
     // JSON keeps unusual names as ordinary members.
     expect(JSON.stringify(stats.totals.routes)).toContain('"__proto__":{"requests":4');
   });
+});
+
+it("each second of the statistics has the percentiles of its minute's merged histograms", () => {
+  const secondArbitrary = fc.record({
+    gapS: fc.oneof(fc.integer({ min: 1, max: 20 }), fc.constantFrom(30, 59, 60, 61)),
+    durationsMs: fc.array(fc.integer({ min: 1, max: 5_000 }), { maxLength: 4 }),
+    weight: fc.integer({ min: 1, max: 9 }),
+  });
+  fc.assert(
+    fc.property(fc.array(secondArbitrary, { maxLength: 20 }), fc.nat(200), (drawn, after) => {
+      let at = 0;
+      const seconds = drawn.map(({ gapS, durationsMs, weight }) => {
+        const counters = emptySecond();
+        countInSecond(counters, key(), weight * durationsMs.length, durationsMs);
+        at += gapS;
+        return [at, counters] as const;
+      });
+      const statsOf = (ring: typeof seconds, from: number) =>
+        buildStats({
+          atMs: at * 1_000,
+          countedSince: 0,
+          totals: [],
+          measures: new Map(),
+          failing: [],
+          ring: { seconds: ring, tens: [] },
+          after: from,
+          shardWork: { operations: 0, objectCalls: 0, rowsWritten: 0 },
+          inFlight: {},
+        });
+      const expected = seconds
+        .filter(([end]) => end > after)
+        .map(([end]) => {
+          const minute = seconds.filter(([second]) => second > end - 60 && second <= end);
+          const { p50Ms, p99Ms } = statsOf(minute, 0).durations.all;
+          return { p50Ms, p99Ms };
+        });
+      expect(statsOf(seconds, after).seconds.map(({ minute }) => minute)).toEqual(expected);
+    }),
+  );
 });

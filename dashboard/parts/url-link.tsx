@@ -1,0 +1,18 @@
+// A URL that clients requested, as a link to its explanation.
+import { visible } from '../../core/text/plain-text.ts';
+import { linkTo } from '../browser/route.ts';
+import { withGaps } from '../words/urls.ts';
+
+export interface UrlLinkProps {
+  readonly url: string;
+  /** The beginning that all URLs of the list share, which is left out. */
+  readonly origin: string | null;
+  /** Routes may depend on it. */
+  readonly method?: string | undefined;
+}
+
+export const UrlLink = ({ url, origin, method = 'GET' }: UrlLinkProps) => (
+  <a class="cut" href={linkTo('explain', method, url)} title={`Explain ${visible(url)}`}>
+    {visible(withGaps(url.slice(origin?.length ?? 0)))}
+  </a>
+);

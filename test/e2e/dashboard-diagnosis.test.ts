@@ -1,0 +1,234 @@
+// An operator finds out in the dashboard what fails, what is slow, and why a page is not cached. One site with faults of
+// each kind serves the whole file.
+// @module-tag slow
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { adviceFor } from '../../core/cache/not-cached-reasons.ts';
+import { startBrowser } from '../support/browser.ts';
+import { closedUrl } from '../support/closed-url.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { needs } from '../support/program-path.ts';
+import { expectSoundPage } from '../support/sound-page.ts';
+
+const SLOW_MS = 1_500;
+const MARKUP = '<img src=x onerror=alert(1)> `tick`';
+const LONG_PATH = `/files/${'very-long/'.repeat(70)}`;
+const LONG_ROUTE = `<b>legacy</b>-${'old'.repeat(15)}`;
+const POLL = { timeout: 30_000 };
+
+describe('diagnosis in the dashboard', needs('chromium'), () => {
+  let product: Product;
+  let browser: Browser;
+  let page: Page;
+  const complaints: string[] = [];
+
+  async function request(times: number, path: string, init: RequestInit = {}): Promise<void> {
+    // A truncated body makes the client fail.
+    for (let i = 0; i < times; i++)
+      await fetch(product.url + path, init).then((one) => one.text().catch(() => ''));
+  }
+
+  /** 50 requests, of which 15 fail, and one is slow. */
+  async function sendTraffic(): Promise<void> {
+    await request(1, '/report?month=secret');
+    await request(17, '/products/1');
+    await request(6, '/about');
+    await request(4, '/blog/tea');
+    await request(4, '/');
+    await request(3, '/notes/%3Cimg%20src=x%3E');
+    await request(1, LONG_PATH);
+    await request(2, '/old/page');
+    await request(4, '/api/export');
+    await request(8, '/checkout/pay', { method: 'POST', body: 'x' });
+  }
+
+  beforeAll(async () => {
+    const dead = await closedUrl();
+    browser = await startBrowser();
+    product = await startProduct({
+      world: 'plain',
+      mocks: 1,
+      config: ([origin]) => ({
+        pools: {
+          web: { backends: [{ id: 'app', url: origin?.url ?? '' }] },
+          old: { backends: [{ id: 'gone', url: dead }] },
+        },
+        routes: [
+          { id: 'checkout', match: { paths: ['/checkout/*'], methods: ['POST'] }, pool: 'web' },
+          { id: 'api', match: { paths: ['/api/*'] }, pool: 'web' },
+          { id: LONG_ROUTE, match: { paths: ['/old/*'] }, pool: 'old' },
+          { id: 'site', pool: 'web', cache: { enabled: true } },
+        ],
+      }),
+    });
+    for (const script of [
+      { on: '/products/*', answer: '200\nCache-Control: max-age=600\n\nx' },
+      { on: '/about', answer: '200\nCache-Control: private, max-age=60\n\nx' },
+      { on: '/blog/*', answer: '200\nSet-Cookie: session=secret\nETag: "a"\n\nx' },
+      { on: '/notes/*', answer: `200\nCache-Control: no-store, x="${MARKUP} ${'y'.repeat(200)}"\n\nx` },
+      { on: '/report', answer: '200\n\nx', latency: { type: 'fixed', ms: SLOW_MS } },
+      { on: '/checkout/pay', answer: '500' },
+      { on: '/files/*', answer: '500' },
+      {
+        on: '/api/export',
+        answer: '200',
+        bodyBytes: 200_000,
+        fault: 'reset-mid-body',
+        faultAfterBytes: 100_000,
+      },
+    ] as const)
+      product.origins[0]?.script(script);
+    page = await browser.newPage();
+    // The machine may be busy with other tests.
+    page.setDefaultTimeout(45_000);
+    page.on('console', (message) => {
+      if (message.type() === 'error' || message.type() === 'warning') complaints.push(message.text());
+    });
+    page.on('pageerror', (error) => complaints.push(String(error)));
+    await page.goto(`${product.url}/_roundel/#traffic`);
+    await page.getByLabel('Token').fill(product.adminToken);
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'Traffic' }).waitFor();
+    await sendTraffic();
+  });
+  beforeEach(() => page.setViewportSize({ width: 1_280, height: 900 }));
+  afterAll(async () => {
+    await browser?.close();
+    await product?.stop();
+  });
+
+  const open = (hash: string) => page.goto(`${product.url}/_roundel/#${hash}`);
+  const section = (name: string) =>
+    page.locator('section.section', { has: page.getByRole('heading', { name, exact: true }) });
+  const cellsOf = (title: string, name: string) =>
+    section(title)
+      .getByRole('row')
+      .filter({ has: page.getByRole('rowheader', { name, exact: true }) })
+      .getByRole('cell')
+      .allInnerTexts();
+  const numberIn = (text = '') => Number.parseFloat(text.replaceAll(',', ''));
+  const numbersOf = async (title: string, name: string) => (await cellsOf(title, name)).map(numberIn);
+  const headline = async (name: string) =>
+    numberIn(await page.locator('.plot', { hasText: name }).locator('.value').innerText());
+  const remedyOf = (reason: string) => adviceFor(reason).remedy.replaceAll('`', '');
+
+  it('has the true error ratio and p99 on the Overview', async () => {
+    await open('overview');
+    await expect.poll(() => headline('Error ratio'), POLL).toBe(30);
+    expect(await headline('Latency')).toBeGreaterThan(0.9 * SLOW_MS);
+    await expectSoundPage(page, 'diagnosis-overview');
+  });
+
+  it('lists the routes and URLs that fail or are slow, and the failed requests', async () => {
+    await open('traffic');
+    await expect
+      .poll(async () => (await numbersOf('Routes', 'checkout')).slice(0, 3), POLL)
+      .toEqual([8, 8, 100]);
+    expect((await numbersOf('Routes', 'api')).slice(0, 3)).toEqual([4, 4, 100]);
+    expect((await numbersOf('Routes', 'site')).at(-1)).toBeGreaterThan(0.9 * SLOW_MS);
+    const failing = await section('Failing URLs').getByRole('rowheader').allInnerTexts();
+    expect(failing.slice(0, 3)).toEqual(['/checkout/pay', '/api/export', '/old/page']);
+    expect((await numbersOf('Slowest URLs', '/report?month=…')).at(-2)).toBeGreaterThan(0.9 * SLOW_MS);
+    await section('Latest failed requests').getByRole('button').click();
+    const rows = page.getByRole('list', { name: 'Latest failed requests' }).getByRole('listitem');
+    await expect.poll(() => rows.count(), POLL).toBe(15);
+    const { failures } = await product.api.traffic({ limit: 15 });
+    for (const [index, text] of (await rows.allInnerTexts()).entries()) {
+      const { status, pool, backend, error } = failures[index] ?? {};
+      for (const part of [status, `${pool}/${backend}`, error?.detail]) expect(text).toContain(`${part}`);
+    }
+    await expectSoundPage(page, 'diagnosis-traffic');
+  });
+
+  it('polls the chosen window, and only while the view is open', async () => {
+    await open('traffic');
+    const polled = page.waitForRequest(/\/v1\/traffic\?.*minutes=60/);
+    await page.getByLabel('Time range').selectOption('60');
+    await polled;
+    await page.getByRole('link', { name: '/checkout/pay' }).first().waitFor();
+    await open('cache');
+    await section('Top URLs').getByRole('table').waitFor();
+    const paths: string[] = [];
+    page.on('request', (one) => paths.push(new URL(one.url()).pathname.replace(/.*\//, '')));
+    // Three polls of the Cache view take longer than the interval of the Traffic view.
+    await expect.poll(() => paths.filter((path) => path === 'cache').length, POLL).toBeGreaterThanOrEqual(3);
+    expect(paths).not.toContain('traffic');
+    await open('traffic');
+    await expect.poll(() => paths, POLL).toContain('traffic');
+  });
+
+  it('explains a failing URL with the method that failed', async () => {
+    await open('traffic');
+    await section('Failing URLs').getByRole('link', { name: '/checkout/pay' }).click();
+    await page.locator('.explanation').getByText('checkout', { exact: true }).waitFor();
+    expect(await page.getByLabel('URL').inputValue()).toBe(`${product.url}/checkout/pay`);
+  });
+
+  it('counts what is not cacheable, and gives each reason with its header and remedy', async () => {
+    await open('cache');
+    // Of the route's 36 requests, only the 17 for the product are cacheable.
+    await expect.poll(() => numbersOf('Routes', 'site'), POLL).toEqual([36, 44.4, 52.8]);
+    const byUrl = (name: string) =>
+      section('Why not cached, by URL')
+        .getByRole('listitem')
+        .filter({ has: page.getByRole('link', { name }) })
+        .innerText();
+    const byRoute = await section('Why not cached, by route').innerText();
+    for (const [url, reason, header] of [
+      ['/about', 'private', 'cache-control: private, max-age=60'],
+      ['/blog/tea', 'set-cookie', 'set-cookie: session=…'],
+      ['/notes/', 'no-store', MARKUP],
+    ] as const) {
+      for (const text of [await byUrl(url), byRoute]) {
+        expect(text).toContain(header);
+        expect(text).toContain(remedyOf(reason));
+      }
+    }
+    expect(await page.locator('img').count()).toBe(0);
+    await expectSoundPage(page, 'diagnosis-cache');
+  });
+
+  it('explains why a URL is not cached, in a dry run and for a live request', async () => {
+    await open('cache');
+    await section('Top URLs').getByRole('link', { name: '/about' }).click();
+    expect(await section('Why not cached').innerText()).toContain(remedyOf('private'));
+    await expectSoundPage(page, 'diagnosis-explain');
+    const { token } = await product.api.explainToken();
+    await request(1, '/blog/live', { headers: { 'Roundel-Explain': token } });
+    await page.getByRole('button', { name: '/blog/live' }).click();
+    await expect.poll(() => section('Why not cached').innerText(), POLL).toContain(remedyOf('set-cookie'));
+    await open(`explain/GET/${encodeURIComponent(`${product.url}/products/1`)}`);
+    await section('Why not cached').waitFor({ state: 'detached' });
+  });
+
+  it("leads from the Overview's figures and problems to the Traffic view", async () => {
+    await open('overview');
+    await request(10, '/checkout/pay', { method: 'POST', body: 'x' });
+    const toTraffic = page.getByRole('main').locator('a[href="#traffic"]');
+    await expect.poll(() => toTraffic.count(), POLL).toBe(3);
+    await page.getByRole('list', { name: 'Problems, worst first' }).locator('a[href="#traffic"]').click();
+    await page.getByRole('heading', { name: 'Traffic' }).waitFor();
+  });
+
+  it('offers a prefix when a purge with a wildcard matches nothing', async () => {
+    await open('cache');
+    await page.getByLabel('URL', { exact: true }).fill(`${product.url}/products/*`);
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'prefix' }).click();
+    await page.getByText('1 entry matches').waitFor();
+    expect(await page.getByLabel('Prefix', { exact: true }).inputValue()).toBe(`${product.url}/products/`);
+  });
+
+  it('offers to roll back a change, but not to the empty configuration', async () => {
+    await open('overview');
+    await section('Configuration 2').getByText('pools.web').waitFor();
+    const rollBack = page.getByRole('link', { name: /^Roll back/ });
+    expect(await rollBack.count()).toBe(0);
+    await product.api.patchConfig({ pools: { web: { overprovisioning: 2 } } });
+    expect(await rollBack.getAttribute('href')).toBe('#configuration/2');
+  });
+
+  it('did all of that without a browser console error', () => {
+    expect(complaints).toEqual([]);
+  });
+});
