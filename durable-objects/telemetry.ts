@@ -54,7 +54,7 @@ const FAILING_MINUTES = 5;
 export class Telemetry extends ResumableObject<TelemetryEnv> implements TelemetryRpc {
   private readonly counters: CounterStore;
   private readonly ring: SecondRing;
-  private readonly cacheUseTracker = new CacheUseTracker(() => this.ring.lastCacheUse());
+  private readonly cacheUseTracker = new CacheUseTracker(() => this.ring.lastCarried('cacheUse'));
   private readonly eventStore: EventStore;
   private readonly incidentStore: IncidentStore;
   private readonly explanationStore: ExplanationStore;
@@ -76,7 +76,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     this.eventStore = new EventStore(ctx.storage.sql);
     this.incidentStore = new IncidentStore(ctx.storage.sql);
     this.explanationStore = new ExplanationStore(ctx.storage.sql);
-    this.trafficStore = new TrafficStore(ctx.storage.sql);
+    this.trafficStore = new TrafficStore(ctx.storage.sql, () => this.ring.lastCarried('traffic'));
     this.passiveHealth = new PassiveHealthStore(ctx.storage.sql);
     this.alerts = new AlertSender({
       storage: ctx.storage,
@@ -136,8 +136,9 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
         const attempts = fresh.flatMap((batch) => batch.attempts ?? []);
         const notCached = fresh.flatMap((batch) => batch.notCached ?? []);
         const truncated = fresh.flatMap((batch) => batch.truncated ?? []);
-        this.ring.count({ requests, attempts, notCached, truncated }, nowMs, this.cacheUseTracker.text());
         this.trafficStore.add(fresh, nowMs);
+        const carried = { cacheUse: this.cacheUseTracker.text(), traffic: this.trafficStore.text() };
+        this.ring.count({ requests, attempts, notCached, truncated }, nowMs, carried);
         const events = fresh.flatMap((batch) => batch.events);
         this.#storeEvents(events);
         return { events, tails: fresh.flatMap((batch) => batch.tails ?? []) };

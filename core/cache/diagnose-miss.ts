@@ -1,8 +1,9 @@
 // Decides why a response from an origin will not be a cache hit next time, and finds the header that is to blame. An
 // ordinary miss, whose response is stored and fresh, has no reason.
-import { namesDirective } from '../http/caching/cache-control.ts';
+import { limitedTo } from '../http/caching/cache-control.ts';
 import { responseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
+import { explicitLifetimeMs } from './freshness.ts';
 import { isNotCachedReason, type NotCachedReason } from './not-cached-reasons.ts';
 import type { CachePolicy } from './policy.ts';
 import type { Credentials } from './request-credentials.ts';
@@ -38,17 +39,11 @@ export function diagnoseMiss(seen: MissSeen, policy: CachePolicy): MissDiagnosis
 
 function reasonOf(seen: MissSeen, policy: CachePolicy): NotCachedReason | null {
   const { lookupReason, notStored, stored, response } = seen;
-  // The origin has confirmed the client's own copy, which says nothing about the response.
-  if (notStored === 'status' && response.status === 304) return null;
-  if (notStored === 'no-freshness' && !HEURISTICALLY_CACHEABLE.has(response.status)) return 'status';
+  // A 5xx response is a failure, and a 304 confirms the client's own copy. Neither says anything about the page.
+  if (response.status >= 500 || (notStored === 'status' && response.status === 304)) return null;
+  if (notStored === 'no-freshness' || (stored !== null && isNeverHit(stored, policy)))
+    return whyNotFresh(seen, policy);
   if (notStored !== null && isNotCachedReason(notStored)) return notStored;
-  if (stored !== null && (stored.alwaysValidate || stored.freshUntilAt <= stored.receivedAt)) {
-    if (namesDirective(responseControl(stored.fields, policy.targetedFields).control, 'no-cache'))
-      return 'no-cache';
-    const refreshSeconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
-    // Within this window a stale response is a hit.
-    if (stored.alwaysValidate || stored.neverStale || refreshSeconds === 0) return 'always-revalidated';
-  }
   switch (lookupReason) {
     case 'request-max-age':
     case 'request-min-fresh':
@@ -63,6 +58,27 @@ function reasonOf(seen: MissSeen, policy: CachePolicy): NotCachedReason | null {
   }
 }
 
+/** Within a stale-while-revalidate window, a stale response is a hit too. */
+function isNeverHit(stored: StoredResponse, policy: CachePolicy): boolean {
+  if (stored.alwaysValidate) return true;
+  const refreshSeconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
+  return stored.freshUntilAt + (stored.neverStale ? 0 : 1_000 * refreshSeconds) <= stored.receivedAt;
+}
+
+/** Each of these reasons has another remedy. A response with a validator is stored all the same. */
+function whyNotFresh({ stored, request, response }: MissSeen, policy: CachePolicy): NotCachedReason {
+  const { status, fields } = response;
+  const control = responseControl(fields, policy.targetedFields);
+  if (limitedTo(control.control, 'no-cache') === 'all') return 'no-cache';
+  const { dateAt = Number.POSITIVE_INFINITY, receivedAt = 0 } = stored ?? {};
+  const statedMs = explicitLifetimeMs({ status, fields, control, dateAt, receivedAt });
+  if (stored !== null && statedMs !== null && statedMs > 0) return 'stale-on-arrival';
+  if (stored?.mayBePersonal)
+    return fieldValue(request.fields, 'cookie') === undefined ? 'credentials' : 'cookie';
+  if (statedMs !== null) return 'zero-ttl';
+  return HEURISTICALLY_CACHEABLE.has(status) ? 'no-freshness' : 'status';
+}
+
 function headerOf(
   reason: NotCachedReason,
   { request, response }: MissSeen,
@@ -71,7 +87,7 @@ function headerOf(
   const { fields } = response;
   switch (reason) {
     case 'no-freshness':
-    case 'always-revalidated':
+    case 'zero-ttl':
     case 'no-cache':
     case 'no-store':
     case 'private':

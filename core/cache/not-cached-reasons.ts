@@ -9,9 +9,9 @@ const IF_PUBLIC = 'If the response is the same for everyone,';
 const ADVICE = {
   'route-off': ['The route has no cache.', 'Set `cache.enabled` on the route.'],
   'no-freshness': ['The response has no TTL.', `${SEND_TTL}, or set \`cache.defaultTtlSeconds\`.`],
-  'always-revalidated': [
-    'The response is stored without a TTL, so every request revalidates it at the origin.',
-    `${SEND_TTL}. Or set \`cache.defaultTtlSeconds\`, or \`cache.minTtlSeconds\` to override \`max-age=0\`.`,
+  'zero-ttl': [
+    'The origin gives the response a TTL of zero.',
+    `${SEND_TTL}, or override it with \`cache.minTtlSeconds\`.`,
   ],
   'no-cache': [
     'The origin demands revalidation for every request.',

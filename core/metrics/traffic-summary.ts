@@ -47,7 +47,8 @@ const URLS_MAX = 1_000;
 /** The length of each ranking, and of the list of failures. */
 export const RANKED_MAX = 50;
 const URL_REASONS_MAX = 3;
-const ROUTE_REASONS_MAX = 8;
+/** More than there are reasons. */
+const ROUTE_REASONS_MAX = 64;
 
 export const notCachedOf = ({ reasons }: Pick<Counts, 'reasons'>): number =>
   reasons.reduce((sum, { requests }) => sum + requests, 0);

@@ -27,7 +27,7 @@ export function checkTraffic(
   commands: Commands,
 ): TrafficReport {
   if (stats.type === 'silent') return { problems: [], traffic: null };
-  const { requests, failed, lookups, hits, unrouted } = sumOf(
+  const { requests, failed, ofOrigins, firstFailedAt, lookups, hits, unrouted } = sumOf(
     stats.value,
     Math.floor(nowMs / 1_000) - WINDOW_S,
   );
@@ -48,19 +48,22 @@ export function checkTraffic(
     const warnings = failed === 0 ? [] : failing.map((one) => keepsFailing(one, nowMs, commands));
     return { problems: [...warnings, ...problems], traffic };
   }
-  const since = nowMs - WINDOW_S * 1_000;
-  const failureEvent = newestEvent(events, ['request-failed'], ({ at }) => at >= since);
+  const windowStart = nowMs - WINDOW_S * 1_000;
+  const newest = newestEvent(events, ['request-failed'], ({ at }) => at >= windowStart);
+  // One timeout must not be named as the cause of many 500s. A missing secret is the edge's own 500.
+  const failureEvent =
+    2 * ofOrigins > failed && newest && newest.detail.code !== 'secret-unavailable' ? undefined : newest;
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
   const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : shed && messageOf(shed);
   const cause = ownCause ?? 'the backends returned 5xx responses';
   const todo = !ownCause
     ? `Check the logs of your servers. Find the failing URLs and backends: ${commands.get('traffic')}`
-    : `Fix the cause in the message. List all failures: ${commands.get('events')}`;
+    : `Fix the cause in the message. List the failed requests: ${commands.get('traffic')}`;
   const what = `${sentence(failedShare(failed, requests))}: ${cause}`;
   const problem: Problem = {
     severity: 'error',
     subject: 'traffic',
-    since,
+    since: Math.max(windowStart, firstFailedAt),
     what,
     todo,
     event: (failureEvent ?? shed)?.id ?? null,
@@ -106,8 +109,17 @@ function withoutRoute(unrouted: number, requests: number, commands: Commands): P
   };
 }
 
+/** `ofOrigins`: failures with a status that the edge hardly ever generates itself. */
 function sumOf({ seconds }: StatsSeen, from: number) {
-  const sum = { requests: 0, failed: 0, lookups: 0, hits: 0, unrouted: 0 };
+  const sum = {
+    requests: 0,
+    failed: 0,
+    ofOrigins: 0,
+    firstFailedAt: Number.POSITIVE_INFINITY,
+    lookups: 0,
+    hits: 0,
+    unrouted: 0,
+  };
   for (const { second, requests, statuses, cache, pools, truncated = 0 } of seconds) {
     if (second < from) continue;
     sum.requests += requests;
@@ -115,7 +127,11 @@ function sumOf({ seconds }: StatsSeen, from: number) {
     // A request without a pool or a cache hit matched no route, or was refused with another status.
     const pooled = Object.values(pools).reduce((all, count) => all + count, 0);
     sum.unrouted += Math.max(0, Math.min(statuses['404'] ?? 0, requests - pooled - (cache.hit ?? 0)));
-    for (const [status, count] of Object.entries(statuses)) if (/^5/.test(status)) sum.failed += count;
+    for (const [status, count] of Object.entries(statuses)) {
+      if (/^5/.test(status)) sum.failed += count;
+      if (/^5(?!0[2348])/.test(status)) sum.ofOrigins += count;
+    }
+    if (sum.failed > 0) sum.firstFailedAt = Math.min(sum.firstFailedAt, 1_000 * second);
     for (const [outcome, count] of Object.entries(cache)) {
       if (outcome !== 'none') sum.lookups += count;
       if (outcome === 'hit') sum.hits += count;

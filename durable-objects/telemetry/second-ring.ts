@@ -36,6 +36,12 @@ interface Row {
 
 type RingCounts = Pick<TelemetryBatch, 'requests' | 'attempts' | 'notCached' | 'truncated'>;
 
+/** Texts of other stores that are kept until the next batch, in a row that is written anyway. Each has a column. */
+interface Carried {
+  readonly cacheUse?: string;
+  readonly traffic?: string;
+}
+
 export class SecondRing {
   readonly #sql: SqlStorage;
   /** A sequence number that identifies the row written last. Null until it is read. */
@@ -50,6 +56,8 @@ export class SecondRing {
       sql.exec("ALTER TABLE tens ADD COLUMN cacheUse TEXT NOT NULL DEFAULT ''");
       sql.exec('ALTER TABLE tens ADD COLUMN batch INTEGER NOT NULL DEFAULT 0');
     }
+    if (!hasColumn(sql, 'tens', 'traffic'))
+      sql.exec("ALTER TABLE tens ADD COLUMN traffic TEXT NOT NULL DEFAULT ''");
     if (hasTable(sql, 'seconds')) this.#migrate();
   }
 
@@ -73,14 +81,11 @@ export class SecondRing {
     this.#sql.exec('DELETE FROM tens WHERE ten > ?', Math.floor((nowMs + CLOCK_TOLERANCE_MS) / 10_000));
   }
 
-  /**
-   * Ignores counts so old that their row has been reused. `cacheUse`: a text to keep until the next batch, in a row
-   * that is written anyway.
-   */
+  /** Ignores counts so old that their row has been reused. */
   count(
     { requests, attempts = [], notCached = [], truncated = [] }: RingCounts,
     nowMs: number,
-    cacheUse = '',
+    carried: Carried = {},
   ): void {
     const tens = new Map<number, Row>();
     const rowOf = (ten: number): Row | null => {
@@ -106,17 +111,17 @@ export class SecondRing {
       if (backends !== undefined) countAttempts(backends, item);
     }
     const newest = Math.max(...tens.keys());
-    for (const [ten, row] of tens) this.#write(ten, row, ten === newest ? cacheUse : '');
+    for (const [ten, row] of tens) this.#write(ten, row, ten === newest ? carried : {});
   }
 
-  /** The `cacheUse` of the last batch that had any; '' if there is none. */
-  lastCacheUse(): string {
+  /** That of the last batch that had any; '' if there is none. */
+  lastCarried(column: keyof Carried): string {
     const [row] = this.#sql
-      .exec<{ cacheUse: string }>(
-        "SELECT cacheUse FROM tens WHERE cacheUse <> '' ORDER BY batch DESC LIMIT 1",
+      .exec<{ text: string }>(
+        `SELECT ${column} AS text FROM tens WHERE ${column} <> '' ORDER BY batch DESC LIMIT 1`,
       )
       .toArray();
-    return row?.cacheUse ?? '';
+    return row?.text ?? '';
   }
 
   /** The counts of the last five minutes, ascending. */
@@ -157,7 +162,7 @@ export class SecondRing {
     return isFree ? { seconds: new Map(), backends: new Map() } : null;
   }
 
-  #write(ten: number, { seconds, backends }: Row, cacheUse = ''): void {
+  #write(ten: number, { seconds, backends }: Row, { cacheUse = '', traffic = '' }: Carried = {}): void {
     let text = encodeTen(seconds);
     let ofBackends = encodeTens(backends);
     if (!fitsRow(text + ofBackends)) {
@@ -165,10 +170,11 @@ export class SecondRing {
       ofBackends = '';
     }
     const kept = fitsRow(text + ofBackends + cacheUse) ? cacheUse : '';
+    const keptTraffic = fitsRow(text + ofBackends + kept + traffic) ? traffic : '';
     this.#sql.exec(
-      `INSERT OR REPLACE INTO tens (slot, ten, seconds, backends, cacheUse, batch)
-       VALUES (?, ?, ?, ?, ?, ?)`,
-      ...[ten % TENS, ten, text, ofBackends, kept, this.#nextBatch()],
+      `INSERT OR REPLACE INTO tens (slot, ten, seconds, backends, cacheUse, traffic, batch)
+       VALUES (?, ?, ?, ?, ?, ?, ?)`,
+      ...[ten % TENS, ten, text, ofBackends, kept, keptTraffic, this.#nextBatch()],
     );
   }
 }

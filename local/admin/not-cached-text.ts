@@ -1,7 +1,7 @@
 // Formats the reasons why responses are not cached, for `roundel cache` and `roundel explain`.
 import type { NotCachedReport } from '../../core/api/diagnostics.ts';
 import type { Explained } from '../../core/api/explain.ts';
-import { plain } from '../../core/text/plain-text.ts';
+import { counted, plain } from '../../core/text/plain-text.ts';
 import { clockTime, table } from './tables.ts';
 
 /** Returns nothing if no response had a reason. Each reason is explained once, below the tables. */
@@ -45,7 +45,9 @@ export function explainedNotCached(
   const lines = reasons.flatMap(({ reason, cause, header, remedy, requests, lastAt }) => [
     `  ${plain(reason)}: ${plain(cause)}`,
     ...(header === null ? [] : [`    header  ${plain(header)}`]),
-    ...(scope === 'request' ? [] : [`    seen    ${requests} times, last at ${clockTime(lastAt, nowMs)}`]),
+    ...(scope === 'request'
+      ? []
+      : [`    seen    ${counted(requests, 'time')}, last at ${clockTime(lastAt, nowMs)}`]),
     `    remedy  ${plain(remedy)}`,
   ]);
   return `${SCOPES[scope]}\n${lines.join('\n')}\n`;

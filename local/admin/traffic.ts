@@ -65,7 +65,7 @@ export async function showTail(api: ApiClient, output: Output, filter: TailFilte
   notice('Waiting for requests. Press Ctrl-C to stop.');
   for (let isDown = false; ; await sleep(POLL_MS)) {
     const tail = await api.tail({ ...filter, after: cursor }).catch((error: unknown) => {
-      if (error instanceof ApiError && error.status < 500) throw error;
+      if (error instanceof ApiError && error.status >= 400 && error.status < 500) throw error;
       // An operator watches a tail during an incident, when the edge may restart.
       if (!isDown) notice('The edge does not respond; retrying. Requests in the meantime may be missing.');
       return null;

@@ -32,6 +32,8 @@ const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], print
   stats: [[], { totals: some }],
   top: [[], { totals: some }],
   cache: [[], { urls: [] }],
+  traffic: [[], { failures: [] }],
+  tail: [[], { status: 404 }],
   events: [[], { events: expect.arrayContaining([expect.objectContaining({ type: 'config-changed' })]) }],
   metrics: [
     [],
@@ -71,7 +73,7 @@ const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], print
   api: [['GET', 'pools/web'], config.pools.web],
 };
 /** They print one value per line. */
-const ENDLESS = ['top', 'kv watch'];
+const ENDLESS = ['top', 'tail', 'kv watch'];
 /** They change V8's flags, so they get a process of their own. */
 const STREAMING = ['kv import', 'export', 'restore'];
 
@@ -101,6 +103,7 @@ async function firstLine(args: readonly string[]): Promise<string> {
   try {
     await waitUntil(async () => {
       await product.api.text('/v1/kv/shop/watched', { method: 'PUT', body: '1' });
+      await (await fetch(product.url)).text();
       return stdout.includes('\n');
     });
   } finally {

@@ -87,7 +87,7 @@ it('no GET call shows a secret to the read role', async () => {
     if ((await textOf(path)).includes(SECRET)) withSecrets.push(template.slice('/v1/'.length));
   }
   expect(withSecrets.sort().join(' ')).toBe(
-    'cache config config/versions/{version} events explain explain/{id} export health pools pools/{pool} status',
+    'cache config config/versions/{version} events explain explain/{id} export health pools pools/{pool} status traffic',
   );
   expect(await textOf('/v1/health', READER)).toContain('): status 500, expected 2xx');
   expect(await textOf('/v1/events', READER)).toContain('sends [redacted-by-roundel] literally');

@@ -159,6 +159,14 @@ describe('metrics', () => {
   });
 
   it('have every name that the examples query', async () => {
+    // A counter appears with its first count.
+    product.origins[0]?.script({
+      on: '/web/broken',
+      answer: '200',
+      bodyBytes: 400_000,
+      fault: 'reset-mid-body',
+    });
+    await expect(fetch(`${product.url}/web/broken`).then((response) => response.text())).rejects.toThrow();
     const text = await metrics();
     const names = new Set([...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name = '']) => name));
     for (const file of ['alerts.yml', 'grafana.json']) {

@@ -921,6 +921,8 @@ describe('openapi.json', () => {
         'GET /v1/events',
         'POST /v1/events',
         'GET /v1/stats',
+        'GET /v1/tail',
+        'GET /v1/traffic',
         'GET /v1/cache',
         'GET /v1/status',
       ].sort(),

@@ -32,9 +32,14 @@ beforeAll(async () => {
           cache: { enabled: true },
         },
         { id: 'locked', match: { paths: ['/locked'] }, deny: ['0.0.0.0/0', '::/0'], pool: 'web' },
-        { id: 'closed', match: { paths: ['/closed'] }, respond: { status: 503 } },
+        { id: 'closed', match: { paths: ['/closed'], methods: ['GET'] }, respond: { status: 503 } },
         { id: 'api', match: { paths: ['/api/*'] }, pool: 'web' },
-        { id: 'site', pool: 'web', cache: { enabled: true, maxObjectBytes: 100_000 } },
+        {
+          id: 'site',
+          match: { methods: ['GET'] },
+          pool: 'web',
+          cache: { enabled: true, maxObjectBytes: 100_000 },
+        },
       ],
     }),
   });
@@ -67,7 +72,12 @@ describe('why a response is not cached', () => {
     ['cookie', 'cookie: user=…; …', '200\nETag: "a"', { cookie: 'user=secret; secret' }],
     ['authorization', 'authorization: …', `200\n${TTL}`, { authorization: 'Bearer secret' }],
     ['credentials', 'x-api-key: …', '200\nETag: "a"', { 'x-api-key': 'secret' }],
-    ['always-revalidated', 'cache-control: max-age=0', '200\nCache-Control: max-age=0\nETag: "a"'],
+    ['no-freshness', 'cache-control: public', '200\nCache-Control: public\nETag: "a"'],
+    ['zero-ttl', 'cache-control: max-age=0', '200\nCache-Control: max-age=0\nETag: "a"'],
+    ['zero-ttl', 'expires: 0', '200\nExpires: 0'],
+    ['stale-on-arrival', 'age: 100', `200\n${TTL}\nAge: 100\nETag: "a"`],
+    ['cookie', 'cookie: _ga=…', '200\nCache-Control: public, max-age=0\nETag: "a"', { cookie: '_ga=secret' }],
+    ['no-cache', 'cache-control: no-cache, public', '200\nCache-Control: no-cache, public'],
     ['no-cache', 'cache-control: no-cache', '200\nCache-Control: no-cache\nETag: "a"'],
     ['vary-star', 'vary: *', `200\n${TTL}\nVary: *`],
     ['status', 'status 403', '403'],
@@ -75,13 +85,15 @@ describe('why a response is not cached', () => {
     ['too-large', null, `200\n${TTL}`, {}, { bodyBytes: 200_000, framing: 'chunked' }],
   ])('is %s, with the header %s', async (reason, header, answer, request = {}, more = {}) => {
     const path = `/${reason}-${header?.length}`;
-    script({ on: path, answer, ...more });
-    for (let i = 0; i < 2; i++) await get(`${path}?q=secret`, request);
-    const { notCached } = await explain(`${path}?q=other`);
+    script({ on: `${path};*`, answer, ...more });
+    for (let i = 0; i < 2; i++) await get(`${path};id=secret?q=secret&hidden`, request);
+    const { notCached } = await explain(`${path};id=1?q=other&1`);
     expect(notCached).toMatchObject({ scope: 'url', reasons: [{ reason, header, requests: 2 }] });
     const { urls } = await product.api.cacheUse(100);
-    expect(urls.find(({ url }) => url === `${product.url}${path}?q=`)?.notCached).toEqual(notCached?.reasons);
-    expect(JSON.stringify(await product.api.cacheUse(100))).not.toContain('secret');
+    expect(urls.find(({ url }) => url === `${product.url}${path};id=?q=&…`)?.notCached).toEqual(
+      notCached?.reasons,
+    );
+    expect(JSON.stringify(await product.api.cacheUse(100))).not.toMatch(/secret|hidden/);
   });
 
   it('has no reason for an ordinary miss, but for a reload and for variants by cookie', async () => {
@@ -214,7 +226,7 @@ describe('a tail', () => {
     expect([seen[0]?.slice(-4), ...seen.slice(1)]).toEqual([paths, ...paths.map((path) => [path])]);
   });
 
-  it('is printed by the CLI as JSON lines', async () => {
+  it('is printed by the CLI as JSON lines, also after a restart of the edge', async () => {
     const env = { ...process.env, ROUNDEL_URL: product.url, ROUNDEL_TOKEN: READ_TOKEN };
     const args = [
       join(repository, 'local/cli.ts'),
@@ -235,6 +247,22 @@ describe('a tail', () => {
     await get('/closed?token=secret');
     await waitUntil(() => output.stdout.endsWith('\n'));
     expect(JSON.parse(output.stdout)).toMatchObject({ status: 503, url: `${product.url}/closed?token=` });
+
+    const notices = output.stderr;
+    await product.kill9();
+    await waitUntil(() => output.stderr !== notices);
+    await product.restart();
+    await waitUntil(async () => (await get('/closed?again=1')) && output.stdout.includes('again'));
+  });
+
+  it('leaves the query out of an error that quotes the URL', async () => {
+    const { cursor } = await product.api.tail({ status: '404' });
+    await (await fetch(`${product.url}/closed?token=secret`, { method: 'PUT' })).text();
+    const [line] = await waitUntil(async () => {
+      const { requests } = await product.api.tail({ status: '404', after: cursor });
+      return requests.length > 0 ? requests : null;
+    });
+    expect(line?.error).toEqual({ code: 'no-route', detail: `Cannot route PUT ${product.url}/closed?…` });
   });
 
   it.each([

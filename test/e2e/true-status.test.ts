@@ -168,6 +168,30 @@ describe('failures', () => {
     expect(await trafficProblems()).toMatchObject([{ what: expect.stringContaining('/pay?card= ') }]);
   });
 
+  it('do not include uploads that the client aborts, which count as 499', async () => {
+    const product = await startSite();
+    const [origin] = product.origins;
+    for (const [path, header, body] of [
+      ['/small', 'Content-Length: 5000', 'x'],
+      ['/large', 'Content-Length: 5000000', 'x'.repeat(200_000)],
+      ['/chunked', 'Transfer-Encoding: chunked', `${(200_000).toString(16)}\r\n${'x'.repeat(200_000)}\r\n`],
+    ]) {
+      const client = await openRaw(product.url);
+      client.send(`POST ${path} HTTP/1.1\r\nHost: shop.test\r\n${header}\r\n\r\n${body}`);
+      // A small body is read before the origin is called.
+      if (path !== '/small')
+        await waitUntil(() => origin?.ledger.entries().some(({ target }) => target === path));
+      client.halfClose();
+      await client.end();
+    }
+    await isHarmed(`${product.url}/dead/control`);
+    expect(await failuresAfter(product, 4)).toMatchObject({ stats: 1, metrics: 1, byRoute: { dead: 1 } });
+    expect((await product.api.stats()).totals.statuses).toEqual({ 499: 3, 502: 1 });
+    const { events } = await product.api.events();
+    const subjects = events.flatMap(({ isTrouble, subject }) => (isTrouble ? subject : []));
+    expect(subjects.filter((subject) => /dead|patient/.test(subject)).sort()).toEqual(['dead', 'dead/gone']);
+  });
+
   it('do not include clients that leave, or an idle event stream', async () => {
     const product = await startSite();
     const [origin] = product.origins;

@@ -62,8 +62,9 @@ it('discards at its start what lies in the future, and keeps the totals', async 
     });
     sql.exec('DELETE FROM started');
     new CounterStore(sql, thenMs).applyBatch(counted, thenMs);
-    new SecondRing(sql).count(counted, thenMs);
-    new TrafficStore(sql).add([counted], thenMs);
+    const traffic = new TrafficStore(sql, () => '');
+    traffic.add([counted], thenMs);
+    new SecondRing(sql).count(counted, thenMs, { traffic: traffic.text() });
     new PassiveHealthStore(sql).applyBatch(counted, thenMs);
     new IncidentStore(sql).add(
       [{ id: 1, at: thenMs, type: 'process-crashed', subject: 'p', detail: {} }],
@@ -75,7 +76,9 @@ it('discards at its start what lies in the future, and keeps the totals', async 
     const { recent } = await telemetry.incidents();
     const others = await runInDurableObject(stub, (_, { storage: { sql } }) => [
       new PassiveHealthStore(sql).current(thenMs).length,
-      new TrafficStore(sql).recent(thenMs, 5).since === null ? 0 : 1,
+      new TrafficStore(sql, () => new SecondRing(sql).lastCarried('traffic')).recent(thenMs, 5).since === null
+        ? 0
+        : 1,
     ]);
     return [seconds.length, recent.length, ...others, since === thenMs, totals.requests];
   };

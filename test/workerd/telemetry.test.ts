@@ -270,7 +270,7 @@ describe('Telemetry', () => {
       for (const sequence of [1, 2]) {
         rowsWritten = 0;
         store.applyBatch(batch(sequence, { requests }), NOW_MS);
-        ring.count({ requests }, NOW_MS, 'what the cache is asked for');
+        ring.count({ requests }, NOW_MS, { cacheUse: 'what the cache is asked for' });
         expect(rowsWritten).toBe(2);
       }
     });

@@ -2,29 +2,53 @@
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
 import { TrafficStore } from '../../durable-objects/telemetry/traffic-store.ts';
-import { batch, freshTelemetry, NOW_MS } from './telemetry-batches.ts';
+import { batch, freshTelemetry, key } from './telemetry-batches.ts';
 
 const MINUTE = 60_000;
+/** The beginning of a period. */
+const START = 1_500_000_000_000;
 
-it('covers the minutes asked for, forgets after an hour, and ignores the future', () =>
-  runInDurableObject(freshTelemetry().stub, (_, { storage }) => {
-    // A new instance has only what is stored, as after hibernation.
-    const store = () => new TrafficStore(storage.sql);
-    const add = (minute: number, count: number) =>
-      store().add([batch(1, { count })], NOW_MS + minute * MINUTE);
-    const requests = (minute: number, minutes: number) =>
-      store().recent(NOW_MS + minute * MINUTE, minutes).summary.routes[0]?.requests ?? 0;
-    add(0, 1);
-    add(4, 2);
-    add(6, 4);
-    expect([requests(9, 5), requests(10, 5), requests(64, 60), requests(65, 60), requests(70, 60)]).toEqual([
-      7, 4, 7, 4, 0,
-    ]);
-    add(65, 8);
-    expect([requests(65, 60), requests(6, 60)]).toEqual([12, 4]);
-    add(1, 16);
-    expect(requests(6, 60)).toBe(20);
-  }));
+it.each([
+  [1, 0],
+  [400, 2],
+])(
+  'covers the minutes asked for with %i routes, in %i rows of its own, and forgets after an hour',
+  (routes, rows) =>
+    runInDurableObject(freshTelemetry().stub, (_, { storage: { sql } }) => {
+      let carried = '';
+      // A new instance has only what is stored, as after hibernation.
+      const store = () => new TrafficStore(sql, () => carried);
+      const add = (minute: number, count: number) => {
+        const requests = Array.from({ length: routes }, (_, i) => ({
+          ...key({ route: `r${i}` }),
+          second: 0,
+          count,
+          durationsMs: [1],
+        }));
+        const woken = store();
+        woken.add([batch(1, { requests })], START + minute * MINUTE);
+        carried = woken.text();
+      };
+      const requests = (minute: number, minutes: number) =>
+        store().recent(START + minute * MINUTE, minutes).summary.routes[0]?.requests ?? 0;
+      add(0, 1);
+      add(4, 2);
+      add(6, 4);
+      add(11, 8);
+      expect([
+        requests(14, 10),
+        requests(14, 5),
+        requests(15, 5),
+        requests(64, 60),
+        requests(65, 60),
+      ]).toEqual([15, 12, 8, 15, 12]);
+      expect(sql.exec('SELECT count(*) AS n FROM traffic').one().n).toBe(rows);
+      add(65, 16);
+      expect([requests(65, 60), requests(130, 60)]).toEqual([28, 0]);
+      // After a clock correction, the later period is in the future.
+      expect(requests(14, 5)).toBe(12);
+    }),
+);
 
 it('counts a repeated batch once, and the routes of an isolate of an earlier release', async () => {
   const { telemetry, stub } = freshTelemetry();

@@ -90,6 +90,7 @@ export function handleRequest(
     cors: null,
     isFallback: false,
     isPrepared: false,
+    upload: null,
     releaseBody: null,
     cookie: null,
   };
@@ -257,6 +258,9 @@ function internalError(cause: unknown): EdgeError {
   return { code: 'internal', detail: 'Internal error: see the log for details' };
 }
 
+/** The status by which nginx counts a request that its client has aborted. It is not sent. */
+const CLIENT_CLOSED_REQUEST = 499;
+
 /** Turns an error into a response, puts the route's headers on it, and counts the request. */
 function finish(
   incoming: IncomingRequest,
@@ -271,13 +275,19 @@ function finish(
   if (ctx !== null) applyRouteHeaders(ctx, response, response !== result, endedAt);
   if (state.cookie !== null) addAffinityCookie(response.headers, state.cookie);
   if (state.cors !== null) applyCors(response.headers, response.status, state.cors);
-  const { status } = response;
+  const status =
+    !(result instanceof Response) && state.upload === 'broken' ? CLIENT_CLOSED_REQUEST : response.status;
   const durationMs = endedAt - startedAt;
   edge.telemetry.request({ route, pool, backend, cache, status, endedAt, durationMs }, executionCtx);
   if (ctx !== null && cache !== 'none' && cache !== 'method') {
     edge.telemetry.recordCacheUse(ctx, state.stored, cache === 'hit');
   }
-  diagnoseRequest(incoming, status, result instanceof Response ? null : result, endedAt);
+  diagnoseRequest(
+    incoming,
+    status,
+    result instanceof Response || status === CLIENT_CLOSED_REQUEST ? null : result,
+    endedAt,
+  );
   logRequest(incoming, response, endedAt);
   if (record) {
     if (!(result instanceof Response)) record.recordError(result.code);
@@ -298,9 +308,11 @@ function respondWithError(
   const { route, exposesBackend } = state;
   const { code, detail } = error;
   const id = requestIdOf(edge, state);
-  edge.telemetry.measure('refusals', code, at - startedAt);
-  if (isOperatorOnly(code) || code === 'secret-unavailable')
-    edge.telemetry.failure({ at, id, route, code, detail }, executionCtx);
+  if (state.upload !== 'broken') {
+    edge.telemetry.measure('refusals', code, at - startedAt);
+    if (isOperatorOnly(code) || code === 'secret-unavailable')
+      edge.telemetry.failure({ at, id, route, code, detail }, executionCtx);
+  }
   const response = edgeError(request, id, exposesBackend ? error : forVisitor(error, id));
   response.headers.set('date', formatHttpDate(at));
   return response;

@@ -62,8 +62,16 @@ export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isSt
   const { cached, origin, stored, body, bodyBytes, reason } = fromStale;
   ctx.state.stored = stored;
   ctx.state.isFallback = fallbackOf(stored) !== null;
-  if (origin?.response.status === 304)
-    noteMiss(ctx, { lookupReason: cached.reason, notStored: null, stored, response: stored });
+  if (origin?.response.status === 304) {
+    // A stored response has no Age header.
+    const fields = [...stored.fields, ...origin.response.fields.filter(([name]) => name === 'age')];
+    noteMiss(ctx, {
+      lookupReason: cached.reason,
+      notStored: null,
+      stored,
+      response: { status: stored.status, fields },
+    });
+  }
   const cacheStatus: CacheStatus = {
     type: 'forward',
     forward: cached.forward,

@@ -1,11 +1,11 @@
 // Counts requests and hits by URL and by tag, to find the most requested ones (heavy hitters) for the next telemetry
 // batch. It has no effect on caching. A request increments the counter of its stored response, which it finds by object
 // identity, so names are computed only once for each stored response.
-import { redactQueryValues } from '../../core/access-log/access-line.ts';
 import { type TagOptions, tagsOf } from '../../core/cache/purging/response-tags.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { HeavyHitters } from '../../core/metrics/heavy-hitters.ts';
+import { urlNameOf } from '../../core/metrics/url-name.ts';
 import { urlOf } from '../../core/sharding/entry-key.ts';
 import type { CacheUseCount } from '../../durable-objects/interfaces/telemetry.ts';
 
@@ -47,13 +47,13 @@ export class CacheUse {
   record(user: CacheUser, stored: StoredResponse | null, isHit: boolean): void {
     const loggedParameters = user.snapshot.config.accessLog?.query ?? NO_LOGGED_PARAMETERS;
     if (stored === null) {
-      this.#urls.add(urlNameOf(user, loggedParameters), 1, isHit ? 1 : 0);
+      this.#urls.add(keyedNameOf(user, loggedParameters), 1, isHit ? 1 : 0);
       return;
     }
     let counter = this.#counters.get(stored);
     if (counter?.loggedParameters !== loggedParameters) {
       counter = {
-        url: urlNameOf(user, loggedParameters),
+        url: keyedNameOf(user, loggedParameters),
         tags: tagNamesOf(user, stored),
         loggedParameters,
         requests: 0,
@@ -89,9 +89,9 @@ export class CacheUse {
   }
 }
 
-/** The URL as the cache keys it, so without parameters that the route ignores, and redacted as in the access log. */
-function urlNameOf({ keyedUrl }: CacheUser, loggedParameters: readonly string[]): string {
-  return redactQueryValues(urlOf(keyedUrl.key), loggedParameters);
+/** The URL as the cache keys it, so without parameters that the route ignores. */
+function keyedNameOf({ keyedUrl }: CacheUser, loggedParameters: readonly string[]): string {
+  return urlNameOf(urlOf(keyedUrl.key), loggedParameters);
 }
 
 function tagNamesOf({ target, route }: CacheUser, { fields }: StoredResponse): readonly string[] {

@@ -44,8 +44,8 @@ export class TailBuffer {
     }
   }
 
-  /** Applies the reply to a batch. Returns true if a new tail wants earlier requests. */
-  follow(orders: readonly TailOrder[], nowMs: number): boolean {
+  /** Applies the reply to a batch sent at `sentAt`, which errs towards an earlier start. Returns true if a new tail wants earlier requests. */
+  follow(orders: readonly TailOrder[], sentAt: number): boolean {
     const known = new Map(this.#wanted);
     this.#wanted.clear();
     for (const { filter, ageMs, ttlMs } of orders) {
@@ -54,9 +54,9 @@ export class TailBuffer {
       // A tail that has just been learned of, or had expired here, gets what it has missed.
       if (!known.has(key)) {
         for (const [request, line] of this.#backlog)
-          if (line.at >= nowMs - ageMs) offer(wanted, request, line);
+          if (line.at >= sentAt - ageMs) offer(wanted, request, line);
       }
-      wanted.until = nowMs + ttlMs;
+      wanted.until = sentAt + ttlMs;
       this.#wanted.set(key, wanted);
     }
     this.#backlog = [];

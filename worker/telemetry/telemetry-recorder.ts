@@ -407,8 +407,9 @@ export class TelemetryRecorder {
   }
 
   async #send(batch: TelemetryBatch, isAwaited: boolean): Promise<boolean> {
-    this.#flushedAt = this.#deps.now();
-    this.#sendingUntil = this.#flushedAt + SEND_TIMEOUT_MS;
+    const sentAt = this.#deps.now();
+    this.#flushedAt = sentAt;
+    this.#sendingUntil = sentAt + SEND_TIMEOUT_MS;
     const sent = this.#deps
       .telemetryObject()
       .append(batch, isAwaited)
@@ -416,7 +417,7 @@ export class TelemetryRecorder {
         (reply) => {
           // The first release's Telemetry object, which may still run during a deployment, returns nothing.
           this.#schedule = reply ?? { everyMs: EVERY_MS };
-          this.#hasTailBacklog = this.diagnostics.tail.follow(reply?.tails ?? [], this.#deps.now());
+          this.#hasTailBacklog = this.diagnostics.tail.follow(reply?.tails ?? [], sentAt);
           return null;
         },
         (error) => (isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF),

@@ -465,10 +465,9 @@ describe('live tails', () => {
         if (tail.wantsRequests) tail.add({ at: NOW_MS + passedMs, url, status: 200 } as RequestLine, false);
       },
       order: (ageMs: number | null) =>
-        bench.wantEvery(
-          1_000,
-          ...(ageMs === null ? [] : ([0, { tails: [{ filter: {}, ageMs, ttlMs: 10_000 }] }] as const)),
-        ),
+        ageMs === null
+          ? bench.wantEvery(1_000)
+          : bench.wantEvery(1_000, 0, { tails: [{ filter: {}, ageMs, ttlMs: 10_000 }] }),
       sent: () => bench.arrived.flatMap(({ tails = [] }) => tails),
     };
   }

@@ -2,7 +2,7 @@
 import { edgeOf } from '../../../worker/isolate/compose.ts';
 import type { Edge } from '../../../worker/isolate/edge.ts';
 import { serve } from '../../../worker/serve.ts';
-import type { TelemetryRecorder } from '../../../worker/telemetry/telemetry-recorder.ts';
+import { SILENT_TELEMETRY } from '../../../worker/telemetry/silent-telemetry.ts';
 import type { Env } from '../../../worker/types/env.ts';
 
 export {
@@ -13,28 +13,11 @@ export {
   Telemetry,
 } from '../../../worker/index.ts';
 
-const nothing = (): void => {};
-const silent = {
-  diagnostics: { request: nothing, notCached: nothing, truncated: nothing, tail: { wantsRequests: false } },
-  request: nothing,
-  recordCacheUse: nothing,
-  attempt: nothing,
-  measure: nothing,
-  event: nothing,
-  failure: nothing,
-  shardOperation: nothing,
-  shardWork: nothing,
-  scheduleFlush: nothing,
-  flush: async () => {},
-  canKeepExplanation: () => false,
-  explanation: nothing,
-} as unknown as TelemetryRecorder;
-
 let edge: Edge | null = null;
 
 export default {
   fetch(request, env, context) {
-    edge ??= { ...edgeOf(env), telemetry: silent, accessLog: { wants: () => false, add: nothing } };
+    edge ??= { ...edgeOf(env), telemetry: SILENT_TELEMETRY, accessLog: { wants: () => false, add() {} } };
     return serve(request, edge, context);
   },
 } satisfies ExportedHandler<Env>;

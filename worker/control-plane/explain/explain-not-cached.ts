@@ -1,16 +1,18 @@
 // Adds to a dry run why its response would not be cached. A dry run contacts no origin, so unless the request itself is
 // the reason, this is what was seen recently for the same URL, or else on the same route.
-import { redactQueryValues } from '../../../core/access-log/access-line.ts';
 import type { Explained } from '../../../core/api/explain.ts';
 import { isNotCachedReason } from '../../../core/cache/not-cached-reasons.ts';
-import { boundedName } from '../../../core/metrics/heavy-hitters.ts';
 import { notCachedRequest } from '../../../core/metrics/traffic-reports.ts';
+import { urlNameOf } from '../../../core/metrics/url-name.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { callTelemetry } from '../../api/call-object.ts';
 import type { Call } from '../../api/operation.ts';
 import type { EdgeSnapshot } from '../../isolate/edge.ts';
 
 const NOT_MISSES: ReadonlySet<string> = new Set(['hit', 'method', 'refused']);
+
+/** The reasons of other URLs are only a hint. */
+const ROUTE_REASONS_MAX = 3;
 
 export async function explainNotCached(
   call: Call<unknown, unknown>,
@@ -28,9 +30,9 @@ export async function explainNotCached(
     return telemetry.notCached();
     // The rest of the explanation does not depend on telemetry.
   }).catch(() => null);
-  const url = boundedName(redactQueryValues(urlOf(cacheKey), config.accessLog?.query ?? []));
+  const url = urlNameOf(urlOf(cacheKey), config.accessLog?.query ?? []);
   const ofUrl = report?.urls.find((one) => one.route === route && one.url === url);
   if (ofUrl !== undefined) return { scope: 'url', reasons: ofUrl.reasons };
   const ofRoute = report?.routes.find((one) => one.route === route);
-  return ofRequest ?? (ofRoute && { scope: 'route', reasons: ofRoute.reasons });
+  return ofRequest ?? (ofRoute && { scope: 'route', reasons: ofRoute.reasons.slice(0, ROUTE_REASONS_MAX) });
 }

@@ -8,6 +8,7 @@ import { handleRequest } from '../../data-plane/handle-request.ts';
 import type { Edge, EdgeSnapshot, SnapshotSource } from '../../isolate/edge.ts';
 import { PoolRegistry } from '../../isolate/pool-registry.ts';
 import type { Service } from '../../isolate/runtime-pool.ts';
+import { SILENT_TELEMETRY } from '../../telemetry/silent-telemetry.ts';
 
 /** No site has this host (RFC 6761 §6.4), so no cache key of a site is that of a test page. */
 const ORIGIN = 'https://verify.roundel.invalid';
@@ -67,7 +68,7 @@ function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistenc
     // A separate registry, because the isolate's own would drop the state of every pool that this snapshot lacks.
     pools: new PoolRegistry({ random: edge.random, now: edge.now, region: null, env: { PAGE: origin } }),
     // Metrics, top URLs and alerts are about the site's traffic, and must not gain a route and a pool.
-    telemetry: new Proxy(edge.telemetry, { get: () => () => {} }),
+    telemetry: SILENT_TELEMETRY,
   };
 }
 

@@ -57,6 +57,7 @@ export async function fetchOrigin(
   } catch (error) {
     const detail = `Cannot read the request body: ${error instanceof Error ? error.message : error}`;
     const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
+    if (code !== 'request-timeout') ctx.state.upload = 'broken';
     return { type: 'failed', error: { code, detail } };
   }
   const startedAt = edge.now();

@@ -175,7 +175,7 @@ export async function makeAttempt(
       isPassedOver: isSkipped,
       isUploadStalled: controller.signal.aborted && upload?.awaitsClient() === true,
     };
-    reportFailure(ctx, pool, backend, explained);
+    if (ctx.state.upload !== 'broken') reportFailure(ctx, pool, backend, explained);
     return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained });
   }
   if (headOutcome !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
@@ -302,7 +302,8 @@ function countAttempt<T extends EndedAttempt>(
   ctx.state.attempts++;
   const durationMs = endedAt - startedAt;
   // An attempt fails in the same way whether its client or its backend has disconnected.
-  const hasClientLeft = end.type === 'failed' && ctx.request.signal.aborted;
+  const hasClientLeft =
+    end.type === 'failed' && (ctx.request.signal.aborted || ctx.state.upload === 'broken');
   const outcome = hasClientLeft ? 'given-up' : outcomeOf(end);
   ctx.edge.telemetry.attempt({
     pool: pool.name,

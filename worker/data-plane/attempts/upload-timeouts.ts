@@ -37,20 +37,20 @@ export function trackUpload(
 ): Upload | null {
   if (!(body instanceof ReadableStream) || isBodyOfGet(request, body)) return null;
   let awaited: 'client' | 'origin' = 'client';
-  let isBroken = false;
   let isTooLarge = false;
   let hasEnded = false;
   let takenAt = edge.now();
   const lengthBytes = bodyBytesOf(fieldsOf(request.headers));
   const watched = observedBody(body, lengthBytes, {
     onWaitFor(who) {
+      state.upload = who === 'client' ? 'awaited' : null;
       if (hasEnded) return;
       awaited = who;
       takenAt = edge.now();
       limit.reset(who === 'client' ? idleMs : limitMs);
     },
     onBroken() {
-      isBroken = true;
+      state.upload = 'broken';
       controller.abort();
     },
     allows(bytes) {
@@ -64,10 +64,10 @@ export function trackUpload(
     body: watched.body,
     mayBeTruncated: lengthBytes === null && bodyBytesMax !== null,
     timeoutReason() {
-      if (isBroken) return 'the client aborted the request body';
+      if (state.upload === 'broken') return 'the client aborted the request body';
       return awaited === 'client' ? `the client sent no request body data for ${idleMs} ms` : null;
     },
-    awaitsClient: () => awaited === 'client' && !isBroken,
+    awaitsClient: () => awaited === 'client' && state.upload !== 'broken',
     isTooLarge: () => isTooLarge,
     takenAt: () => takenAt,
     end() {

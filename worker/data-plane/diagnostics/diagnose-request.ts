@@ -1,9 +1,8 @@
 // Tells telemetry what an operator needs to diagnose a request: its URL, why it failed, and why its response is not
 // cached. A body may break off or outgrow the cache after the request was counted, so those are reported separately.
-import { redactQueryValues } from '../../../core/access-log/access-line.ts';
 import type { RequestLine } from '../../../core/api/diagnostics.ts';
 import { diagnoseMiss, type MissSeen } from '../../../core/cache/diagnose-miss.ts';
-import { boundedName } from '../../../core/metrics/heavy-hitters.ts';
+import { urlNameOf } from '../../../core/metrics/url-name.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { Truncation } from '../bodies/download.ts';
@@ -52,7 +51,7 @@ export function noteMiss(ctx: RequestContext, seen: Omit<MissSeen, 'request'>): 
 export function recordOutgrown(ctx: RequestContext, reason: 'too-large' | 'no-memory'): void {
   const { state, edge, executionCtx } = ctx;
   if (state.isBackground || state.notCached !== null) return;
-  const seen = { at: edge.now(), route: state.route, url: urlNameOf(ctx), cache: state.cache };
+  const seen = { at: edge.now(), route: state.route, url: nameOf(ctx), cache: state.cache };
   edge.telemetry.diagnostics.notCached(seen, { reason, header: null });
   edge.telemetry.scheduleFlush(executionCtx);
 }
@@ -68,6 +67,8 @@ export function recordTruncated(ctx: RequestContext, status: number, code: Trunc
   const { request, state, edge, executionCtx, startedAt } = ctx;
   // A 5xx response is counted as a failure already.
   if (state.isBackground || status >= 500) return;
+  // An origin may respond while it reads the request body, and then depends on the client.
+  if (state.upload === 'broken' || (state.upload === 'awaited' && code === 'origin-silent')) return;
   const at = edge.now();
   const source = state.backend === '' ? 'The backend' : `Backend ${state.pool}/${state.backend}`;
   const detail = TRUNCATIONS[code](source);
@@ -88,7 +89,7 @@ function lineOf(
     at,
     id: state.id,
     method: (ctx?.method ?? request.method).slice(0, METHOD_CHARACTERS_MAX),
-    url: ctx === null ? redactedUrl(url, edge) : urlNameOf(ctx),
+    url: ctx === null ? redactedUrl(url, edge) : nameOf(ctx),
     status,
     durationMs: at - startedAt,
     route,
@@ -105,12 +106,12 @@ function lineOf(
 }
 
 /** On a cached route, the URL is spelled as in the list of top URLs. */
-function urlNameOf(ctx: RequestContext): string {
+function nameOf(ctx: RequestContext): string {
   const { cache } = ctx.state;
   const isKeyed = cache !== 'none' && cache !== 'method';
   return redactedUrl(isKeyed ? urlOf(ctx.keyedUrl.key) : ctx.forwarded.canonicalUrl, ctx.edge);
 }
 
 function redactedUrl(url: string, edge: Edge): string {
-  return boundedName(redactQueryValues(url, edge.snapshots.peek()?.config.accessLog?.query ?? []));
+  return urlNameOf(url, edge.snapshots.peek()?.config.accessLog?.query ?? []);
 }

@@ -298,6 +298,8 @@ export interface RequestState {
   isFallback: boolean;
   /** The response already has those of the route's headers that are the same for all clients. */
   isPrepared: boolean;
+  /** `awaited`: the next piece of the request body is due from the client. `broken`: the client has aborted the body. */
+  upload: 'awaited' | 'broken' | null;
   /** Null unless the request's body is streamed to an origin. */
   releaseBody: Release | null;
   /** The affinity cookie to set, which the route's headers do not change. */
