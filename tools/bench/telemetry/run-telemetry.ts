@@ -28,6 +28,8 @@ const EDGES = [
 const KEEP_BUSY_EVERY_MS = 500;
 /** With all telemetry, divided by the same without any. */
 const GOAL = { perSecond: 0.97, cpu: 1.03 };
+/** The same without the access log, which is off by default. */
+const DEFAULT_GOAL = 0.95;
 
 export function runTelemetry(options: LabOptions): Promise<SingleComparison<'telemetry'>> {
   const plan = options.quick ? PLAN.quick : PLAN.whole;
@@ -43,6 +45,10 @@ export function runTelemetry(options: LabOptions): Promise<SingleComparison<'tel
     ];
     if (cpuRatio !== null)
       numbers.push(row('CPU time a request, in the same way', cpuRatio, 'ratio', '≤', GOAL.cpu));
+    const byDefault = summaries[1]?.perSecondRatio ?? Number.NaN;
+    numbers.push(
+      row('requests/s with the default telemetry against none', byDefault, 'ratio', '≥', DEFAULT_GOAL),
+    );
     return { load: loadOf(plan), base: BASE, contenders: summaries, numbers };
   });
 }
