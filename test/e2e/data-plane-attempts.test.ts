@@ -321,7 +321,7 @@ describe('a request is not retried', () => {
 
 describe('the timeout', () => {
   it('for the first byte of a body aborts the response', async () => {
-    origin('a').script({ ...silentAfterHead(), bodyBytes: 200_000 });
+    origin('a').script({ ...silentAfterHead(), bodyBytes: 300_000 });
     expect(await seconds(expect(send('lively')).rejects.toThrow())).toBeLessThan(IN_TIME);
   });
 

@@ -15,6 +15,7 @@ const KINDS = [
   { pool: 'fetch', framing: 'length', bytes: BODY.length },
   { pool: 'fetch', framing: 'chunked', bytes: BODY.length },
   { pool: 'fetch', framing: 'length', bytes: 20_000 },
+  { pool: 'fetch', framing: 'length', bytes: 200_000 },
   { pool: 'socket', framing: 'length', bytes: BODY.length },
   { pool: 'socket', framing: 'chunked', bytes: BODY.length },
 ].map((kind, i) => ({ ...kind, name: `${kind.pool}-${i}` }));

@@ -19,6 +19,7 @@ import { updateByHead } from './cache/head-update.ts';
 import { releaseLeaseInBackground } from './cache/lease.ts';
 import { shareBypass } from './cache/shard-bypass.ts';
 import { abandonFill } from './cache/superseded.ts';
+import { isBodyComplete } from './origin/first-bytes.ts';
 import { hasNoContent } from './origin/origin-message.ts';
 import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
@@ -83,7 +84,7 @@ export function store(
     onEnd,
   };
   const client = recipientOf(ctx, origin, idleLimitMs(timeouts));
-  const isPiped = isUntimed && origin.first === null && response.body === response.pipeable;
+  const isPiped = isUntimed && response.body === response.pipeable && !isBodyComplete(response, origin.first);
   return { plan, backgroundFill, body: isPiped ? pipeBody(options, client) : relayBody(options, client) };
 }
 

@@ -185,7 +185,7 @@ export async function makeAttempt(
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
   const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));
-  const reading = readFirstBytes(request.method, response, () => {
+  const reading = readFirstBytes(request.method, response, edge.loans, () => {
     limit.reset(idleMs);
     return new Promise((resolve) => {
       onTimeout = () => resolve(null);

@@ -1,16 +1,23 @@
-// Lets the runtime move an origin's body to the client, for pools with `idleMs: 0`. No piece passes through JavaScript,
-// so no pause can be timed. The pipe in between still reveals when and how the body ends.
+// Lets the runtime move an origin's body to the client, for pools with `idleMs: 0`. No piece but the first bytes of a
+// short body passes through JavaScript, so no pause can be timed. The pipe in between still reveals when and how the body ends.
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RelayOptions } from './body-source.ts';
 import type { Client } from './download.ts';
 
 export function pipeBody(
-  { body, lengthBytes, onEnd }: Pick<RelayOptions, 'body' | 'lengthBytes' | 'onEnd'>,
+  { body, lengthBytes, first, onEnd }: Pick<RelayOptions, 'body' | 'lengthBytes' | 'first' | 'onEnd'>,
   client: Client,
 ): ReadableStream<Uint8Array> {
   const { executionCtx, signal } = client;
   const { readable, writable } =
     lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
+  if (first?.chunk?.value) {
+    const writer = writable.getWriter();
+    // The pipe queues behind this write, and fails if it does.
+    writer.write(first.chunk.value).catch(() => {});
+    writer.releaseLock();
+    first.reader.releaseLock();
+  }
   const onBroken = async (error: unknown): Promise<void> => {
     // Either connection fails with the same error, and only the signal distinguishes them. It aborts in a task of its
     // own, and also when the response is aborted here.

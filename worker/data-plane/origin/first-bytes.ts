@@ -1,6 +1,11 @@
-// Reads the first bytes of an origin's short body before anything goes to the client. Mostly they are the whole body.
-// If they do not arrive, the request can still be retried at another backend.
+// Reads the first bytes of an origin's short body before anything goes to the client. Mostly they are the whole body,
+// which then needs no stream. The read takes what has arrived and waits for no more. If nothing arrives, the request can
+// still be retried at another backend.
+import { free } from '../../../core/cache/coalescing/segments.ts';
+import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
 import { discard } from '../../../runtime/discard.ts';
+import { holdMemory } from '../../../runtime/hold-memory.ts';
+import { PIECE_BYTES_MAX } from '../../../runtime/read-stream.ts';
 import { hasNoContent, type OriginResponse } from './origin-message.ts';
 
 export type ChunkResult = ReadableStreamReadResult<Uint8Array>;
@@ -13,17 +18,24 @@ export interface FirstBytes {
   readonly chunk: ChunkResult | null;
 }
 
-/** Longest body that counts as short. */
-const SHORT_BYTES_MAX = 65_536;
+/** Longest body that counts as short. The runtime copies it for the client, as it does a cached body of this size. */
+export const SHORT_BYTES_MAX = 262_144;
 
-/** Returns null if the body is not short. Otherwise calls `startTimeout`, which resolves when the timeout expires. */
+/**
+ * Returns null if the body is not short. Otherwise calls `startTimeout`, which resolves when the timeout expires. A
+ * buffer larger than that of a relayed body needs a reservation; without one, the body does not count as short.
+ */
 export function readFirstBytes(
   method: string,
   { status, body, bodyBytes }: OriginResponse,
+  loans: Pick<BodyLoans, 'reserve'>,
   startTimeout: () => Promise<null>,
 ): Promise<FirstBytes | 'broken'> | null {
   if (body === null || bodyBytes === null || bodyBytes === 0 || bodyBytes > SHORT_BYTES_MAX) return null;
-  return method === 'HEAD' || hasNoContent(status) ? null : begin(body, bodyBytes, startTimeout());
+  if (method === 'HEAD' || hasNoContent(status)) return null;
+  if (bodyBytes <= PIECE_BYTES_MAX) return begin(body, bodyBytes, startTimeout());
+  const memory = loans.reserve(bodyBytes);
+  return memory && holdMemory(memory, () => begin(body, bodyBytes, startTimeout()).then(withoutSpareBytes));
 }
 
 async function begin(
@@ -39,6 +51,16 @@ async function begin(
   } catch {
     return 'broken';
   }
+}
+
+/** The rest of the body may take long, and the large buffer must not outlast its reservation. */
+function withoutSpareBytes(first: FirstBytes | 'broken'): FirstBytes | 'broken' {
+  if (first === 'broken') return first;
+  const bytes = first.chunk?.value;
+  if (bytes === undefined || bytes.byteLength === bytes.buffer.byteLength) return first;
+  const chunk = { done: false, value: bytes.slice() } as const;
+  free(bytes);
+  return { reader: first.reader, read: Promise.resolve(chunk), chunk };
 }
 
 /** Cancels a body that will not be read. */
