@@ -11,6 +11,7 @@ import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
 import { type Lab, withOutput } from './define-lab.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
+import { withCostliest } from './live/costliest.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
 import { livePlots } from './live/live-plots.ts';
 import { liveTable } from './live/live-table.ts';
@@ -95,10 +96,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
     ),
   },
   overhead: {
-    summary: 'what proxying costs beside a Worker that only passes requests on, on plain workerd',
-    notInQuick: 'live measures proxying too',
-    workloads: ['GET of 1 KiB over 32 connections in a closed loop, contenders in turn'],
-    run: withOutput(runOverhead, singleComparisonText, overheadPlots),
+    summary: 'what proxying, a stored miss and a key-value write cost beside bare Workers, on plain workerd',
+    notInQuick: 'live measures them too',
+    workloads: [
+      'GET of 1 KiB over 32 connections in a closed loop, contenders in turn',
+      'proxy-100k, fill-50k and kv-write of the live lab',
+    ],
+    run: withOutput(withCostliest(runOverhead), singleComparisonText, overheadPlots),
   },
   telemetry: {
     summary: 'what counting and logging cost a proxied request, on plain workerd',

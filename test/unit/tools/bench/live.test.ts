@@ -358,21 +358,21 @@ describe('the report of the live lab', () => {
 
   it('rates Roundel by its ratios, and counts its failed requests', () => {
     expect(numbers).toMatchObject([
-      { measured: 0.6, goal: { relation: '≥', value: 0.55 }, met: true },
+      { measured: 0.6, goal: { relation: '≥', value: 0.48 }, met: true },
       { measured: 1.5, goal: null },
       { figure: 'failed requests of Roundel', measured: 3, met: false },
     ]);
   });
 
-  it('rates pages by CPU, and proxied ones only where they are piped', () => {
+  it('rates pages by CPU, each contender by its own goal', () => {
     const [first] = throughput;
     const costs = { bare: 400, 'Roundel, defaults': 1_600, 'Roundel, idleMs 0': 1_000, nginx: 50 };
     const rows = Object.entries(costs).flatMap(([contender, cpuMicros]) =>
       first ? [{ ...first, workload: 'proxy-100k' as const, contender, cpuMicros }] : [],
     );
     expect(numbersOf(rows, []).filter(({ figure }) => figure.includes('CPU'))).toMatchObject([
-      { measured: 0.25, goal: null },
-      { measured: 0.4, goal: { relation: '≥', value: 0.5 }, met: false },
+      { measured: 0.25, goal: { relation: '≥', value: 0.48 }, met: false },
+      { measured: 0.4, goal: { relation: '≥', value: 0.55 }, met: false },
     ]);
   });
 
