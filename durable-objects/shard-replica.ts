@@ -207,6 +207,10 @@ export class ShardReplica
     return this.#replica().release(...args);
   }
 
+  reportReads(urlHashes: readonly number[]): Promise<void> {
+    return this.#replica().reportReads(urlHashes);
+  }
+
   status(to: ReplicaAddress): Promise<ReplicaStatus> {
     return this.#replica().status(to);
   }

@@ -79,6 +79,10 @@ const ADVICE = {
     'The route stores a response only on the second request for its URL.',
     'Turn off `cache.storeOnSecondRequest` to store it at once.',
   ],
+  crawl: [
+    'Most new responses are never read, as during a crawl, so a new URL is stored only on its second request.',
+    'Nothing to do for a crawler. Let a cache warmer send `Roundel-Warm: 1`, or raise `cache.crawlThreshold`; 0 turns this off.',
+  ],
   'platform-cache': [
     "The response came from Cloudflare's own cache.",
     "Add a cache rule that bypasses Cloudflare's cache for the origin's host.",

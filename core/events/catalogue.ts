@@ -254,6 +254,19 @@ export const CATALOGUE = {
     when: "Cloudflare's cache responded instead of the backend; `detail` says how to turn it off",
   },
 
+  'crawl-started': {
+    severity: 'info',
+    when: 'a shard detected a [crawl](caching.md#crawlers-and-cache-warming), and stores new URLs only on their second request',
+    message: ({ shard, count }: With<'shard' | 'count'>) =>
+      `shard ${shard} detected a crawl: few of its last ${counted(count, 'new response')} were read again, so it ` +
+      'stores new URLs on their second request. A cache warmer should send Roundel-Warm: 1',
+  },
+  'crawl-ended': {
+    severity: 'info',
+    when: 'the shard stores new URLs at once again; `detail.cause` is `quiet`, `read` or `failover`',
+    message: ({ shard }: With<'shard'>) => `shard ${shard} stores new URLs on their first request again`,
+  },
+
   purged: { severity: 'info', when: 'a purge is complete' },
   'purge-given-up': {
     severity: 'error',

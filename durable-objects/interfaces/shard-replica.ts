@@ -75,6 +75,8 @@ export interface LookupQuery {
   readonly asker?: string | undefined;
   /** True if the response is to be stored only when its URL is requested a second time. */
   readonly storesFromSecond?: boolean;
+  /** `cache.crawlThreshold`. If it is 0 or absent, the miss is exempt from crawl detection. Older releases ignore it. */
+  readonly crawlThreshold?: number | undefined;
   /**
    * Requests the response with this tag, whatever its selecting fields: the origin has chosen it among those offered.
    */
@@ -270,6 +272,10 @@ export interface LookupResult extends Aged {
   readonly holdsLookups?: boolean;
   /** The first miss of a URL whose response is stored only on a second request. No request waits for this fetch. */
   readonly isFirst?: boolean;
+  /** With `isFirst`: the reason is a crawl. The caller releases `lease` if the response turns out to be uncacheable. */
+  readonly isCrawl?: boolean;
+  /** The shard wants to see the next request for this URL, so the caller keeps no copy of the response that it stores. */
+  readonly isWatched?: boolean;
   /**
    * This replica cannot determine whether there is a lease: only the primary knows, and this replica does not know the
    * primary.
@@ -517,6 +523,8 @@ export interface ShardReplicaRpc {
     more?: readonly Lease[],
     failedPool?: string,
   ): Promise<void>;
+  /** A backup has served these URLs (core/cache/admission/read-sample). Earlier releases do not have this call. */
+  reportReads(urlHashes: readonly number[]): Promise<void>;
   /** Earlier releases do not have this call. */
   reserve(reservation: Reservation): Promise<void>;
   status(to: ReplicaAddress): Promise<ReplicaStatus>;

@@ -3,6 +3,7 @@
 // fetch (or only a token, which permits storing the response). All of it is synchronous, so that nothing can change
 // between the read and the lease.
 
+import type { Verdict } from '../../core/cache/admission/admission.ts';
 import { isRangeRequest } from '../../core/cache/bypass.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
@@ -39,6 +40,7 @@ import { DeferredBody } from '../storage/row-codec.ts';
 import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
+import type { ShardAdmission } from './shard-admission.ts';
 
 interface Candidate {
   readonly row: LiveRow;
@@ -48,15 +50,12 @@ interface Candidate {
   readonly isAsStored: boolean;
 }
 
-/** What a lookup needs from the replica's store. */
+/** What a lookup needs from the replica's store and admission policy. */
 export interface LookupStore {
   chunk(hash: string): Uint8Array | undefined;
   /** Records that the row served a lookup. Used rows are evicted later when space runs out. */
   recordUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
-  /**
-   * For a key with nothing stored: records the miss, and returns true if no other request is known to have missed it.
-   */
-  isFirstMiss(key: string, requester: string): boolean;
+  readonly admission: Pick<ShardAdmission, 'admit' | 'recordRead'>;
 }
 
 /** The most bytes of bodies in a shared reply: for each, and for all together. */
@@ -141,23 +140,22 @@ function completeLookup(
     return;
   }
   const result = decide(replica, outcome.reply, store, query, nowMs, budget);
-  const leaseType =
-    query.wantLease && result.type === 'decision' ? leaseTypeFor(result.decision, query) : null;
-  if (leaseType === null || result.type !== 'decision') respond(result);
-  else {
-    const { key, asker: requester, storesFromSecond = false } = query;
-    const mayBeFirst = storesFromSecond && requester !== undefined && isUriMiss(result.decision);
-    const isFirst = mayBeFirst && store.isFirstMiss(key, requester);
-    // Only the primary counts misses. If a token is available, this replica is the primary.
-    withLease(
-      replica,
-      isFirst ? 'token' : leaseType,
-      query,
-      isFirst ? { ...result, isFirst } : result,
-      respond,
-    );
+  if (result.type !== 'decision') {
+    respond(result);
+    return;
   }
+  const verdict = isUriMiss(result.decision) ? store.admission.admit(replica.state, query, nowMs) : 'store';
+  const admitted = verdict === 'store' ? result : { ...result, ...FIELDS_OF_VERDICT[verdict] };
+  const leaseType = query.wantLease ? leaseTypeFor(result.decision, query) : null;
+  if (leaseType === null) respond(admitted);
+  else withLease(replica, admitted.isFirst ? 'token' : leaseType, query, admitted, respond);
 }
+
+const FIELDS_OF_VERDICT: Readonly<Record<Exclude<Verdict, 'store'>, Partial<LookupResult>>> = {
+  watch: { isWatched: true },
+  'first-request': { isFirst: true },
+  crawl: { isFirst: true, isCrawl: true },
+};
 
 /** Cancels the body of a reply that will not be read, so that its stream does not stay open. */
 export function cancelBody(reply: { readonly type: string; readonly body?: unknown }): void {
@@ -227,7 +225,10 @@ function decide(
     return { type: 'too-much' };
   }
   // `explain` does not use the response.
-  if (wantLease || request.isEarly) store.recordUse(chosen.row);
+  if (wantLease || request.isEarly) {
+    store.recordUse(chosen.row);
+    store.admission.recordRead(replica.state, request.key);
+  }
   return {
     type: 'decision',
     decision,

@@ -21,6 +21,7 @@ import { Registration, RegistrationRecord } from './registration.ts';
 import type { Readiness, Ready, WithEnvelope } from './relay.ts';
 import { CapacityReporter, recordReplicaEvent } from './reports.ts';
 import { type ReplicaDeps, RunningReplica } from './run-effects.ts';
+import { ShardAdmission } from './shard-admission.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
@@ -49,6 +50,7 @@ export class ReplicaHost {
   readonly storage: MigratingStorage;
   readonly onlyCopy: RollbackDetector;
   readonly watchers: Watchers;
+  readonly admission: ShardAdmission;
   readonly fillWaiters = new FillWaiters();
   readonly work = new WorkCount();
   readonly #parts: ReplicaHostParts;
@@ -80,6 +82,13 @@ export class ReplicaHost {
     this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
     this.#capacityReporter = new CapacityReporter(async (groupId) => directoryOf(env).reportCrowded(groupId));
     this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
+    this.admission = new ShardAdmission(this.store, {
+      shard: () => this.store.head()?.identity.shard ?? 0,
+      record: (event) => ctx.waitUntil(recordReplicaEvent(env, this.store.head()?.identity.groupId, event)),
+      // A lost report only makes the responses seem less popular.
+      reportReads: (primary, hashes) =>
+        void this.#running?.peers.call(primary, (stub) => stub.reportReads(hashes)).catch(() => {}),
+    });
   }
 
   /**
@@ -127,6 +136,7 @@ export class ReplicaHost {
         this.fillWaiters.settle(state);
         this.#capacityReporter.check(state);
         this.#evictions.collect(state);
+        this.admission.check(state);
       },
       storage: this.storage,
       deliver: async (message) => verifyChunkHash(await peers.deliver(message)),

@@ -57,7 +57,7 @@ import { foldKv } from './kv-aggregate.ts';
 import { exportKv } from './kv-export.ts';
 import { listNames, pageKv } from './kv-list.ts';
 import { readKv, readKvEntries } from './kv-open.ts';
-import { cancelBody, freeOnceSent, lookUp, lookUpEach } from './lookup.ts';
+import { cancelBody, freeOnceSent, type LookupStore, lookUp, lookUpEach } from './lookup.ts';
 import { lookUpNamed } from './named-chunks.ts';
 import { unpack } from './packed-message.ts';
 import { refusalOf } from './refusal.ts';
@@ -72,6 +72,7 @@ import { submitAll } from './submit.ts';
 export class Replica {
   readonly #host: ReplicaHost;
   readonly #store: SqliteStore;
+  readonly #lookupStore: LookupStore & Pick<SqliteStore, 'hasChunk'>;
   readonly #settler: Settler;
   readonly #reservations = new Reservations();
   readonly #relay = new Relay({
@@ -85,6 +86,12 @@ export class Replica {
     const { env } = parts;
     this.#host = new ReplicaHost(parts);
     this.#store = this.#host.store;
+    this.#lookupStore = {
+      chunk: this.#readChunk,
+      hasChunk: (hash) => this.#store.hasChunk(hash),
+      recordUse: (row) => this.#store.recordUse(row),
+      admission: this.#host.admission,
+    };
     this.#settler = new Settler({
       namespace: env.SHARD_REPLICA,
       shardMap: () => directoryOf(env).shardMap(),
@@ -118,8 +125,8 @@ export class Replica {
     const { named } = request;
     const serve = (replica: RunningReplica) =>
       named === undefined
-        ? lookUp(replica, this.#store, request, Date.now())
-        : lookUpNamed(replica, this.#store, request, named, Date.now());
+        ? lookUp(replica, this.#lookupStore, request, Date.now())
+        : lookUpNamed(replica, this.#lookupStore, request, named, Date.now());
     const reply = await this.#relay.serveCall('lookup', request, serve, cancelBody);
     freeOnceSent([reply]);
     return reply;
@@ -130,7 +137,7 @@ export class Replica {
       'looked-up',
       request,
       request.queries,
-      (replica) => lookUpEach(replica, this.#store, request.queries, Date.now()),
+      (replica) => lookUpEach(replica, this.#lookupStore, request.queries, Date.now()),
       (primary, addressed, queries) => primary.lookups({ ...addressed, queries }),
     );
     if (reply.type === 'looked-up') freeOnceSent(reply.outcomes);
@@ -140,7 +147,9 @@ export class Replica {
   async awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply> {
     const ready = await this.#host.ready(request.to, request.header);
     if (ready.type !== 'ready') return this.#host.reply(ready);
-    return this.#host.reply(await this.#host.fillWaiters.awaitFill(ready.replica, this.#store, request));
+    return this.#host.reply(
+      await this.#host.fillWaiters.awaitFill(ready.replica, this.#lookupStore, request),
+    );
   }
 
   kvRead(request: KvReadRequest): Promise<KvReadReply> {
@@ -238,7 +247,12 @@ export class Replica {
     more: readonly Lease[] = [],
     failedPool?: string,
   ): Promise<void> {
+    this.#host.admission.recordUncacheable(key);
     await this.#updateLeases('release', to, [{ key, token }, ...more], isRelayed, failedPool);
+  }
+
+  async reportReads(urlHashes: readonly number[]): Promise<void> {
+    this.#host.admission.recordBackupReads(urlHashes);
   }
 
   /** If this replica is not the primary, the request is passed on to it. */

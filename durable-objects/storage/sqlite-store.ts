@@ -1,6 +1,7 @@
 // The durable state of one shard replica in SQLite: what the replication core reads in a step, and the one place where
 // its writes are executed. The caller puts all writes of a step into one transaction. If that fails, this store must
 // not be used any more, since it caches what it wrote; the Durable Object then restarts.
+import type { CrawlState } from '../../core/cache/admission/crawl-detector.ts';
 import type { RowAddress, ScopeKind } from '../../core/replication/state/commands.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import type { MaintenanceRecord } from '../../core/replication/state/maintenance-record.ts';
@@ -30,7 +31,6 @@ import { EvictionRanks, RANKED_ROWS_MAX, type RankedRow } from './eviction-ranks
 import { type HeadRow, headFromRow } from './head-row.ts';
 import { InvalidationTable } from './invalidation-table.ts';
 import { LogTable } from './log-table.ts';
-import { MissedKeys } from './missed-keys.ts';
 import { RecordTable } from './record-table.ts';
 import { RowTable } from './row-table.ts';
 import { clearSnapshotRange, readSnapshotPart } from './snapshot-tables.ts';
@@ -44,7 +44,6 @@ export class SqliteStore implements ReplicaStore {
   #invalidations: InvalidationTable;
   #records: RecordTable;
   #ranks: EvictionRanks;
-  readonly #missed = new MissedKeys();
   /** The total size of all HTTP rows, cached from the `head` table; null until it is read. */
   #httpBytes: number | null = null;
   /** null = not looked up since the last write. */
@@ -203,11 +202,13 @@ export class SqliteStore implements ReplicaStore {
     this.#ranks.use(row);
   }
 
-  /**
-   * For a key with nothing stored: records the miss, and returns true if no other request is known to have missed it.
-   */
-  isFirstMiss(key: string, requester: string): boolean {
-    return this.#missed.isFirst(key, requester);
+  /** This replica's own, and not replicated. */
+  crawlState(): CrawlState | null {
+    return JSON.parse(this.#fact('crawl') ?? 'null');
+  }
+
+  saveCrawlState(state: CrawlState): void {
+    this.#setFact('crawl', JSON.stringify(state));
   }
 
   evictableEntries(limit: number): RowHead[] {

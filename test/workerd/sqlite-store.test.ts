@@ -13,6 +13,7 @@ import { httpEntryKey, kvEntryKey } from '../../core/sharding/entry-key.ts';
 import { lookUp as lookUpInside } from '../../durable-objects/shard-replica/lookup.ts';
 import { RegistrationRecord } from '../../durable-objects/shard-replica/registration.ts';
 import { RunningReplica } from '../../durable-objects/shard-replica/run-effects.ts';
+import { ShardAdmission } from '../../durable-objects/shard-replica/shard-admission.ts';
 import { countedSql, WorkCount } from '../../durable-objects/shard-replica/work-count.ts';
 import { DedupeTable } from '../../durable-objects/storage/dedupe-table.ts';
 import { createTables } from '../../durable-objects/storage/schema.ts';
@@ -468,7 +469,13 @@ describe('a store whose space runs out', () => {
 
     lookUp(key: string) {
       const request = { method: 'GET', fields: [], keyParts: [], policy: DEFAULT_CACHE_POLICY };
-      return lookUpInside(this.replica, this.store, { ...request, key, wantLease: true }, Date.now());
+      const { store } = this;
+      const parts = {
+        chunk: store.chunk.bind(store),
+        recordUse: store.recordUse.bind(store),
+        admission: new ShardAdmission(store, { shard: () => 0, record() {}, reportReads() {} }),
+      };
+      return lookUpInside(this.replica, parts, { ...request, key, wantLease: true }, Date.now());
     }
 
     /** Looks a page up, and stores it if it is missing. Returns whether it was there. */

@@ -198,7 +198,13 @@ export async function read(key: string) {
 /** Linearizable by default, so it shows all earlier writes. A bounded read may not if the primary is slow to reply. */
 export async function lookUp(
   key: string,
-  { method = 'GET', fields = [] as Fields, wantLease = true, level = 'linearizable' as ReadLevel } = {},
+  {
+    method = 'GET',
+    fields = [] as Fields,
+    wantLease = true,
+    level = 'linearizable' as ReadLevel,
+    crawlThreshold = 0,
+  } = {},
 ): Promise<Lookup> {
   const reply = await client.cache.lookup(map, {
     key,
@@ -208,6 +214,7 @@ export async function lookUp(
     policy: DEFAULT_CACHE_POLICY,
     readOptions: { level, bookmark: {} },
     wantLease,
+    crawlThreshold,
   });
   if (reply.type !== 'decision') throw new Error(reply.detail);
   return reply;

@@ -23,6 +23,7 @@ import type { ClientLocation } from '../isolate/client-region.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { plannedBackends, planOf } from './attempts/plan-attempts.ts';
 import { notRepeatableAs } from './attempts/repetition.ts';
+import { admissionOptionsOf } from './cache/admission-options.ts';
 import { bypassResult } from './cache/cache-lookup.ts';
 import { cacheDecisionOf, discardBodies } from './cache/cache-result.ts';
 import { toCacheResult } from './cache/read-lookup.ts';
@@ -129,6 +130,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     ),
     isAlias,
     isUpgrade: isWebSocketHandshake(received),
+    admission: admissionOptionsOf(snapshot, route, received),
   };
   const cache = await explainCache(edge, snapshot, route, cacheQuery, location.cacheKey);
   const { pool, path, affinity } = await choosePool(edge, selectionContext, route, edge.now());
@@ -181,30 +183,40 @@ interface CacheQuery {
   readonly fallback: string | null;
   readonly isAlias: boolean;
   readonly isUpgrade: boolean;
+  readonly admission: ReturnType<typeof admissionOptionsOf>;
 }
 
 async function explainCache(
   edge: Edge,
   snapshot: EdgeSnapshot,
   route: Route,
-  { method, target, fields, keyParts, fallback, isAlias, isUpgrade }: CacheQuery,
+  { method, target, fields, keyParts, fallback, isAlias, isUpgrade, admission }: CacheQuery,
   key: string | null,
 ): Promise<Explained['cache']> {
   if (key === null) return cacheDecisionOf(method, { type: 'off' });
   let result = bypassResult(method, target, fields, { hasBody: false, isUpgrade });
   if (result === null) {
-    const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
-      key,
-      method,
-      fields,
-      keyParts,
-      fallback,
-      isAlias,
-      policy: reusePolicyOf({ snapshot, route }),
-      readOptions: { level: route.cache.consistency, bookmark: {} },
-      wantLease: false,
-    });
-    result = toCacheResult(lookup, key);
+    const lookUp = async (level: Route['cache']['consistency']) => {
+      const lookup = await edge.shards.cache.lookup(snapshot.shardMap, {
+        key,
+        method,
+        fields,
+        keyParts,
+        fallback,
+        isAlias,
+        policy: reusePolicyOf({ snapshot, route }),
+        readOptions: { level, bookmark: {} },
+        wantLease: false,
+        ...admission,
+      });
+      return toCacheResult(lookup, key);
+    };
+    result = await lookUp(route.cache.consistency);
+    if (result.type === 'forward' && result.reason === 'uri-miss') {
+      // A real miss goes on to the primary too, and only the primary knows of a crawl.
+      const atPrimary = await lookUp('linearizable');
+      if (atPrimary.type !== 'bypass') result = atPrimary;
+    }
   }
   if (result.type === 'hit') discard(result.body);
   if (result.type === 'forward') discardBodies(result);

@@ -60,6 +60,7 @@ export interface LookupOptions {
   /** Identifies a request that repeats a lookup: the lease may be its own already. */
   readonly asker?: string;
   readonly storesFromSecond?: boolean;
+  readonly crawlThreshold?: number | undefined;
   readonly tag?: string;
   /** The log timestamp of the newest change in the key's group that this isolate knows. */
   readonly seenT?: number | undefined;

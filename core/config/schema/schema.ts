@@ -12,6 +12,7 @@ import {
 } from './attempts-schema.ts';
 import { backupSchema } from './backup-schema.ts';
 import { checkedString } from './checked-string.ts';
+import { CRAWL_THRESHOLD_MAX, CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from './crawl-threshold.ts';
 import * as rules from './field-rules.ts';
 import { healthSchema } from './health-schema.ts';
 import { backendId, poolName, regionName } from './names.ts';
@@ -260,6 +261,13 @@ const cacheSizeSchema = z.strictObject({
     .describe(
       'Cache size in bytes per shard, on each of its replicas. Beyond it responses are ' +
         'evicted. A change takes effect with the next request to the shard.',
+    ),
+  crawlThreshold: z
+    .union([z.literal(0), z.int().min(CRAWL_THRESHOLD_MIN).max(CRAWL_THRESHOLD_MAX)])
+    .default(DEFAULT_CRAWL_THRESHOLD)
+    .describe(
+      'A shard that has stored this many new responses in a row, of which few were read again, detects a ' +
+        'crawl: while that lasts, it stores a new URL only on its second request. 0 = off.',
     ),
 });
 

@@ -31,6 +31,7 @@ const EDGE_ONLY_FIELDS = new Set([
   'roundel-mirror',
   'roundel-explain',
   'roundel-bookmark',
+  'roundel-warm',
 ]);
 
 /**

@@ -55,7 +55,7 @@ export function isPurgedSince(
 
 const NONE: readonly Invalidation[] = [];
 
-function invalidationsCovering(
+export function invalidationsCovering(
   overlay: Overlay,
   store: ReplicaStore,
   row: Pick<RowHead, 'key' | 'tags' | 'carried'>,

@@ -37,5 +37,7 @@ export interface ShardMap extends SlotOwners {
   /** The epoch in which a job last gave slots to other groups; absent if none has. */
   readonly ownersSince?: number;
   readonly formerBound?: FormerBound;
+  /** Set while responses move to new, empty groups, whose many misses must not be taken for a crawl. */
+  readonly isCacheMoving?: boolean;
   readonly groups: readonly ShardGroup[];
 }

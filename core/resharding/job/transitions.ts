@@ -282,7 +282,8 @@ function cacheStep(
   if (!isComplete && owners.every((owner, slot) => owner === before[slot])) return null;
   const moved: CachePart = isComplete ? { ...cache, step, stepAt: nowMs } : cache;
   if (moved.step < CACHE_STEPS) {
-    return { ...state, job: { ...job, cache: moved }, map: nextMap(map, map.groups, map.slots, owners) };
+    const moving = { ...nextMap(map, map.groups, map.slots, owners), isCacheMoving: true };
+    return { ...state, job: { ...job, cache: moved }, map: moving };
   }
   const left = sources.filter(({ holds }) => holds === 'responses');
   const asKeyValueOnly = (group: ShardGroup): ShardGroup => ({ ...group, holds: group.holds ?? 'pairs' });

@@ -60,6 +60,7 @@ export const CACHE_REASONS: Terms<BypassReason> & Terms<string> = {
   'uri-miss': 'nothing is cached for this URL',
   'vary-miss': 'only other variants of this URL are cached',
   'first-request': 'the route caches a URL from its second request',
+  crawl: 'during a crawl, a new URL is cached from its second request',
   'fetch-under-way': 'another request is fetching it',
   authorization: 'the request has Authorization, and the cached response is not public',
   partial: 'only a part of the response is cached',

@@ -118,5 +118,6 @@ function documentOf(url: string): ConfigDocument {
     pool: id,
     cache: id === 'shard' ? shard : { enabled: id === 'cache' },
   }));
-  return { shards: { count: 1 }, pools, routes };
+  // The stored misses are never read, so crawl detection would stop storing them.
+  return { shards: { count: 1 }, cache: { crawlThreshold: 0 }, pools, routes };
 }

@@ -23,10 +23,10 @@ export async function fillEntries(
   });
 }
 
-/** Requests `count` URLs. */
+/** Requests `count` URLs as a cache warmer, so that they are not taken for a crawl. */
 export async function fillCache(edge: EdgeProcess, count: number): Promise<void> {
   await runConcurrently(count, async (n) => {
-    const response = await fetch(`${hits(edge, count).url}${n}`);
+    const response = await fetch(`${hits(edge, count).url}${n}`, { headers: { 'roundel-warm': '1' } });
     await response.arrayBuffer();
     if (!response.ok) throw new Error(`Cannot fill the cache: ${response.url} returned ${response.status}`);
   });

@@ -15,7 +15,7 @@ const RUNTIME_MODULES = urlOf('./platform/runtime-modules.ts');
 /** By importer: the modules that the engine's replicas need replacements for. */
 const STAND_INS: Readonly<Record<string, readonly [replaced: RegExp, by: string]>> = {
   [urlOf('../../../durable-objects/shard-replica/replica-host.ts')]: [
-    /^\.\.\/storage\/|\/(registration|memory-share|run-effects)\.ts$/,
+    /^\.\.\/storage\/|\/(registration|memory-share|run-effects|shard-admission)\.ts$/,
     urlOf('./world/fake-storage.ts'),
   ],
   [urlOf('../../../durable-objects/shard-replica/run-effects.ts')]: [

@@ -41,6 +41,10 @@ export interface CacheForward {
   readonly reason: string;
   /** Null if another request stores this key, or this one's response may not be stored. */
   readonly lease: FillToken | null;
+  /** Stands in for `lease` during a crawl. Releasing it tells the shard that the response is uncacheable anyway. */
+  readonly crawlToken?: FillToken | null;
+  /** The shard wants to see the next request for this URL, so this isolate keeps no copy. */
+  readonly isWatched?: boolean;
   /** A stored response that may not be used as it is. */
   readonly stale: StaleEntry | null;
   /** The stored response that this fetch revalidates, if neither `stale` nor `part` holds it. */

@@ -46,6 +46,7 @@ export type FillPlan =
       readonly join: Join | null;
       /** True if the shard has the whole body: only its metadata is new. */
       readonly isStored: boolean;
+      readonly isWatched?: boolean | undefined;
       /** What the response means for the stored one that was revalidated. */
       readonly superseding: Superseding;
     }
@@ -141,7 +142,8 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   if (decision.type === 'not-stored' || isTooLarge) {
     const isRequestSpecific = decision.type === 'not-stored' && REQUEST_SPECIFIC_REASONS.has(decision.reason);
     if (isTooLarge || !isRequestSpecific) rememberUncacheable(ctx, cached.key, fallback);
-    const removal = abandonFill(ctx, cached, superseding !== 'unaffected');
+    const leased = { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null };
+    const removal = abandonFill(ctx, leased, superseding !== 'unaffected');
     return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : 'too-large', removal };
   }
   edge.uncacheable.delete(keyInPool(cached.key, fallback));
@@ -233,14 +235,14 @@ function joinedWith(
 /** Plans to store the response under its tags. Needs the lease. */
 export function planToStore(
   ctx: RequestContext,
-  { key, lease, reason }: CacheForward,
+  { key, lease, reason, isWatched }: CacheForward,
   stored: Pick<PlannedFill, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
   body: Pick<PlannedFill, 'expectedBytes' | 'join' | 'isStored'>,
 ): FillPlan {
   if (lease === null) return { type: 'none', reason };
   const read = storedTagsOf(stored.stored.fields, key, ctx);
   if (read.type === 'refused') return { type: 'none', reason: read.reason };
-  return { type: 'fill', key, token: lease, ...stored, tags: read.tags, ...body };
+  return { type: 'fill', key, token: lease, ...stored, tags: read.tags, ...body, isWatched };
 }
 
 /** Reasons that concern only this request: others go on waiting for each other's responses. */
@@ -312,5 +314,5 @@ async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Pr
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
-  cacheFillInMemory(ctx, { key, tags }, { stored, body }, outcome, sentAt);
+  cacheFillInMemory(ctx, { key, tags, isWatched: plan.isWatched }, { stored, body }, outcome, sentAt);
 }

@@ -100,7 +100,7 @@ async function revalidateCopies(
  */
 export function cacheFillInMemory(
   { edge, snapshot, route }: RequestContext,
-  row: { readonly key: string; readonly tags: readonly string[] },
+  row: { readonly key: string; readonly tags: readonly string[]; readonly isWatched?: boolean | undefined },
   { stored, body }: { readonly stored: StoredResponse; readonly body: Segments },
   outcome: WriteOutcome | ShardFailure,
   sentAt: number,
@@ -110,6 +110,8 @@ export function cacheFillInMemory(
   const { groupId, copy } = outcome;
   const usableUntil = sentAt + copy.boundMs;
   edge.copyFreshness.recordFill(groupId, copy, usableUntil);
+  // The shard wants to learn whether this response is read again (core/cache/admission/read-sample.ts).
+  if (row.isWatched) return;
   const isOnlyChoice = stored.vary.length === 0 && stored.keyParts.every(isScopePart) && stored.part === null;
   if (!isOnlyChoice || !allowsCopies(route.cache.consistency) || lengthOf(body) > INLINE_BODY_BYTES) return;
   const source = { groupId, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };

@@ -20,9 +20,10 @@ export function toCacheResult(lookup: Lookup | ShardFailure, key: string): Cache
     discard(body);
     return { type: 'bypass', forward: 'bypass', reason: 'unreadable-entry' };
   }
-  // The route may specify that the response to the first request for a URL is not stored.
-  const { isFirst = false } = lookup;
-  const { forward, reason } = isFirst ? { ...decision, reason: 'first-request' } : decision;
+  const { isFirst = false, isCrawl = false, isWatched = false } = lookup;
+  const { forward, reason } = isFirst
+    ? { ...decision, reason: isCrawl ? 'crawl' : 'first-request' }
+    : decision;
   if (forward === 'bypass') {
     discard(body);
     return { type: 'bypass', forward, reason };
@@ -34,6 +35,8 @@ export function toCacheResult(lookup: Lookup | ShardFailure, key: string): Cache
     forward,
     reason,
     lease: isFirst ? null : lease,
+    ...(isCrawl && { crawlToken: lease }),
+    ...(isWatched && { isWatched }),
     offered,
     sibling: lookup.siblingMeta === undefined ? null : readStored(lookup.siblingMeta),
   } as const;

@@ -30,6 +30,7 @@ import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { type LookupResult, lookupSignature } from '../request/speculative-result.ts';
+import { admissionOptionsOf } from './admission-options.ts';
 import {
   type CacheForward,
   type CacheHit,
@@ -189,7 +190,7 @@ class ShardLookup {
       readOptions: { level, bookmark: this.#bookmark },
       wantLease: method === 'GET',
       asker: this.#requesterId,
-      storesFromSecond: route.cache.storeOnSecondRequest,
+      ...admissionOptionsOf(snapshot, route, this.#ctx.received),
       seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, this.#keyed.key).groupId),
     };
   }

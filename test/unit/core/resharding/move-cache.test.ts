@@ -79,6 +79,15 @@ it('moves a sixteenth at a time over warmSeconds, and no URL is ever served by t
   expect(world.solo(world.ownerOf(KV_KEY)).store.invalidationSpan()).not.toBeNull();
 });
 
+it('marks the map only while responses move, so that the misses are not taken for a crawl', () => {
+  const world = new MovingWorld();
+  const marks = [0, 1, 15, 16].map((step) => {
+    world.until(step);
+    return world.state.map.isCacheMoving ?? false;
+  });
+  expect(marks).toEqual([false, true, true, false]);
+});
+
 it('pauses while an origin is failing, but finishes a step that a crashed driver has begun', () => {
   const world = new MovingWorld();
   world.until(1);

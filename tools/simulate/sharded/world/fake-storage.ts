@@ -28,6 +28,11 @@ export class MemoryShare {
   attach(): void {}
 }
 
+/** These profiles look up no responses, so there is no crawl to detect. */
+export class ShardAdmission {
+  check(): void {}
+}
+
 export class RegistrationRecord {
   readonly #at = ReplicaActor.current.at;
 

@@ -1,0 +1,90 @@
+// The admission policy of a shard's primary: whether the response for a URL with nothing stored is stored now, or only
+// on the URL's second request. That applies always on routes with `storeOnSecondRequest`, and on the others during a
+// crawl (crawl-detector.ts), since each stored response costs rows on every replica.
+import type { CrawlDetector } from './crawl-detector.ts';
+import { type Fate, MissedUrls, urlHashOf } from './missed-urls.ts';
+import { isSampled, SAMPLE_ONE_IN } from './read-sample.ts';
+
+/** `watch`: store it, but keep no copy, so that its next request reaches the shard. The last two do not store it. */
+export type Verdict = 'store' | 'watch' | 'first-request' | 'crawl';
+
+export interface UrlMiss {
+  readonly key: string;
+  /** A request whose reply was lost retries with the same id, and gets the same verdict. */
+  readonly requester: string;
+  readonly storesFromSecond: boolean;
+  /** 0 exempts the miss from crawl detection. */
+  readonly crawlThreshold: number;
+  /** True if the URL may have had a response that was purged or has expired. Rarely called, since it reads storage. */
+  isRefill(): boolean;
+}
+
+const VERDICTS: Readonly<Record<Fate, Verdict>> = {
+  known: 'store',
+  stored: 'store',
+  watched: 'watch',
+  crawled: 'crawl',
+  deferred: 'first-request',
+};
+
+/** How many new responses a URL's second request stands for. */
+const READS: Readonly<Partial<Record<Fate, number>>> = { watched: SAMPLE_ONE_IN, crawled: 1 };
+
+/** Every method is O(key). */
+export class Admission {
+  readonly #detector: CrawlDetector;
+  readonly #missed = new MissedUrls();
+
+  constructor(detector: CrawlDetector) {
+    this.#detector = detector;
+  }
+
+  /** Decides, and records the miss. */
+  admit(miss: UrlMiss, nowMs: number): Verdict {
+    const { key, requester, storesFromSecond, crawlThreshold } = miss;
+    if (!storesFromSecond && crawlThreshold === 0) return 'store';
+    const hash = urlHashOf(key);
+    const earlier = this.#missed.fateOf(hash);
+    if (earlier === undefined) {
+      const fate = storesFromSecond ? 'deferred' : this.#countNew(hash, miss, nowMs);
+      this.#missed.set(hash, fate, requester);
+      return VERDICTS[fate];
+    }
+    if (this.#missed.isFirstRequester(hash, requester)) return VERDICTS[earlier];
+    this.#detector.countRead(READS[earlier] ?? 0);
+    // A response that is not watched stays counted, in case its fetch turns out to be uncacheable.
+    this.#missed.set(hash, earlier === 'stored' ? 'stored' : 'known');
+    return 'store';
+  }
+
+  /** True if a request for this URL would not be stored because of a crawl. Records nothing. */
+  wouldDecline({ key, isRefill }: Pick<UrlMiss, 'key' | 'isRefill'>): boolean {
+    return this.#detector.isCrawl && this.#missed.fateOf(urlHashOf(key)) === undefined && !isRefill();
+  }
+
+  /** A stored response has served a request, on this replica or another. */
+  recordRead(urlHash: number): void {
+    if (!isSampled(urlHash) || this.#missed.fateOf(urlHash) !== 'watched') return;
+    this.#detector.countRead(SAMPLE_ONE_IN);
+    this.#missed.set(urlHash, 'known');
+  }
+
+  /** The fetch has brought nothing that could be stored. That costs no rows, so it is no part of a crawl. */
+  recordUncacheable(key: string): void {
+    const hash = urlHashOf(key);
+    const fate = this.#missed.fateOf(hash);
+    if (fate !== 'stored' && fate !== 'watched' && fate !== 'crawled') return;
+    this.#detector.uncountNew();
+    this.#missed.set(hash, 'known');
+  }
+
+  #countNew(hash: number, { crawlThreshold, isRefill }: UrlMiss, nowMs: number): Fate {
+    const detector = this.#detector;
+    detector.evaluate(crawlThreshold, nowMs);
+    const isSuspicious = detector.isSuspicious(crawlThreshold);
+    if (isSuspicious && isRefill()) return 'known';
+    detector.countNew(crawlThreshold, nowMs);
+    if (detector.isCrawl) return 'crawled';
+    return isSuspicious && isSampled(hash) ? 'watched' : 'stored';
+  }
+}
