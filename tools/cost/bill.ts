@@ -116,6 +116,7 @@ function causesOf(traffic: Traffic, takes: UnitCosts): Cause[] {
   return [
     { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
     { name: 'stored responses', work: fills, awakeSeconds: 0 },
+    { name: 'crawl detection', work: { ...NO_WORK, rowsWritten: rates.crawlRows }, awakeSeconds: 0 },
     { name: 'shards of responses', ...overheadOf(responses, responses.lookup, cacheGroups, rates.lookups) },
     { name: 'key-value calls', work: kvWork, awakeSeconds: 0 },
     { name: 'shards of key-value data', ...overheadOf(kv, kv.read, pairGroups, pairReads + pairWrites) },

@@ -1,6 +1,7 @@
 // `npm run cost -- --rps 100 --hit-ratio 0.9`: what a deployment on Cloudflare costs a month. The bill goes to stdout, progress
 // to stderr.
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { CRAWL_THRESHOLD_MAX } from '../../core/config/schema/crawl-threshold.ts';
 import { type Bill, computeBill } from './bill.ts';
 import { billTable } from './bill-table.ts';
 import { type Measured, readMeasured, writeMeasured } from './measure/measured-file.ts';
@@ -39,6 +40,12 @@ const program = new Command('cost')
   .option('--urls <count>', 'URLs that the hits go to', count, USUAL.urls)
   .option('--new-urls <ratio>', 'share of misses for URLs that are requested only once', share, 0)
   .option('--store-on-second-request', 'cache.storeOnSecondRequest: those are not stored', false)
+  .option(
+    '--crawl-threshold <count>',
+    'cache.crawlThreshold: after this many of those, a shard stops storing them; 0 = off',
+    number(0, CRAWL_THRESHOLD_MAX, true),
+    USUAL.crawlThreshold,
+  )
   .option(
     '--isolates <count>',
     'in one location: isolates that share the requests (default: one for each 10 a second)',

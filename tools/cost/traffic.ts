@@ -1,5 +1,6 @@
 // The traffic model: the traffic that a bill is for, and the rate of each operation in it.
 
+import { DEFAULT_CRAWL_THRESHOLD } from '../../core/config/schema/crawl-threshold.ts';
 import {
   ACTIVE_MS,
   BATCH_FROM,
@@ -7,6 +8,7 @@ import {
   REPORT_DELAY_MS_MAX,
   THROTTLE_FROM,
 } from '../../core/metrics/report-throttle.ts';
+import { crawlSharesOf } from './crawl.ts';
 import type { UnitCosts } from './measure/unit-costs.ts';
 import { isolatesFor, zipfShares } from './meter/geography.ts';
 
@@ -23,6 +25,8 @@ export interface Traffic {
   readonly newUrls: number;
   /** Those responses are not stored. */
   readonly storeOnSecondRequest: boolean;
+  /** `cache.crawlThreshold`. */
+  readonly crawlThreshold: number;
   /** Isolates that share the requests, each with a memory of its own. */
   readonly isolates: number;
   /** Replaces `isolates`: data centers of unequal size, as in `npm run bench -- world`. */
@@ -46,6 +50,7 @@ export const DEFAULT_TRAFFIC: Traffic = {
   urls: 200,
   newUrls: 0,
   storeOnSecondRequest: false,
+  crawlThreshold: DEFAULT_CRAWL_THRESHOLD,
   isolates: 1,
   cpuMs: 1.5,
   backends: 2,
@@ -62,6 +67,7 @@ export interface Rates {
   readonly lookups: number;
   readonly fillsNew: number;
   readonly fillsAgain: number;
+  readonly crawlRows: number;
   readonly polls: number;
   readonly groupPolls: number;
   readonly reports: number;
@@ -98,7 +104,10 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
   const hits = cached * traffic.hitRatio;
   const misses = cached - hits;
   const missesNew = misses * traffic.newUrls;
-  const fillsNew = traffic.storeOnSecondRequest ? 0 : missesNew;
+  const crawl = traffic.storeOnSecondRequest
+    ? { stored: 0, rowsWritten: 0 }
+    : crawlSharesOf(missesNew / cacheGroups, traffic.crawlThreshold);
+  const fillsNew = missesNew * crawl.stored;
   const fillsAgain = misses - missesNew;
 
   const isolates = isolatesOf(traffic);
@@ -124,6 +133,7 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
     lookups,
     fillsNew,
     fillsAgain,
+    crawlRows: missesNew * crawl.rowsWritten,
     polls: sumOverIsolates(
       (share) =>
         atMostEvery(1 / costs.pollSecond.calls, rps * share) * Math.exp(-POLL_SKIP_S * lookupsOf(share)),

@@ -82,13 +82,19 @@ export function cacheNumbers({ results, speed, traces, haveGoals }: Measured): N
       1.5,
     ],
   ];
-  return figures
+  const pointsLost = own.flatMap((mine) => {
+    const detecting = byPolicy.get(idOf('roundel-crawl', mine));
+    return detecting ? [100 * (detecting.objectMissRatio - mine.objectMissRatio)] : [];
+  });
+  const lost = ['hit ratio lost to crawl detection, worst', worst(pointsLost), 'points'] as const;
+  const rows = figures
     .filter(([, values]) => values.length > 0)
     .map(([figure, values, of, relation, goal]) =>
       haveGoals || relation === '≥'
         ? row(figure, of(values), '×', relation, goal)
         : row(figure, of(values), '×'),
     );
+  return pointsLost.length === 0 ? rows : [...rows, haveGoals ? row(...lost, '≤', 1) : row(...lost)];
 }
 
 const worstOfSpeed = (values: readonly number[]): number => Math.min(...values);

@@ -1,6 +1,7 @@
 // The cache lab: the share of requests and bytes that each eviction policy misses, next to the best possible, on
 // given or synthetic traces. It also measures the speed of the product's table.
 
+import { CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from '../../../core/config/schema/crawl-threshold.ts';
 import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
 import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
 import { type Misses, simulate } from '../harness/eviction/simulate.ts';
@@ -9,6 +10,7 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { simulateBelady } from './belady.ts';
 import { type CacheRow, cacheNumbers } from './cache-numbers.ts';
+import { simulateWithCrawlDetection } from './crawl-detection.ts';
 import { Gdsf } from './gdsf.ts';
 import { measureSpeed, type SpeedRow } from './speed.ts';
 import { syntheticTraces } from './synthetic-traces.ts';
@@ -20,9 +22,17 @@ const simulations: [string, Simulation][] = Object.entries(EVICTION_POLICIES).ma
   (trace, bytesMax) => simulate(make, trace, bytesMax),
 ]);
 
-/** By name, with the product's default first. */
+/** By name, with the product's eviction policy first. `roundel-crawl` adds crawl detection, `-min` at its lowest threshold. */
 export const CONTENDERS: ReadonlyMap<string, Simulation> = new Map<string, Simulation>([
   ...simulations,
+  [
+    'roundel-crawl',
+    (trace, bytesMax) => simulateWithCrawlDetection(trace, bytesMax, DEFAULT_CRAWL_THRESHOLD),
+  ],
+  [
+    'roundel-crawl-min',
+    (trace, bytesMax) => simulateWithCrawlDetection(trace, bytesMax, CRAWL_THRESHOLD_MIN),
+  ],
   ['gdsf', (trace, bytesMax) => simulate(() => new Gdsf(), trace, bytesMax)],
   ['belady', simulateBelady],
 ]);

@@ -3,7 +3,7 @@
 export interface NumberRow {
   readonly figure: string;
   readonly measured: number;
-  readonly unit: '×' | 'ratio' | 'ns' | 'µs' | 'ms' | 'bytes' | 'count' | '/s' | '$';
+  readonly unit: '×' | 'ratio' | 'points' | 'ns' | 'µs' | 'ms' | 'bytes' | 'count' | '/s' | '$';
   /** Null if the figure has no goal and is there to explain the others. */
   readonly goal: { readonly relation: '≤' | '≥'; readonly value: number } | null;
   readonly met: boolean | null;

@@ -150,6 +150,21 @@ describe('the comparison of cache policies', () => {
     expect(simulate(EVICTION_POLICIES.fifo, trace, 3).objectMissRatio * 12).toBeCloseTo(9);
   });
 
+  it('shows the hits that crawl detection loses on a long loop, and none on a short one', () => {
+    const pointsLost = (urls: number) => {
+      const trace = parseTrace(
+        Array.from({ length: 2 * urls }, (_, i) => `${i} k${i % urls} 1`).join('\n'),
+        'x',
+      );
+      const results = [...CONTENDERS]
+        .filter(([policy]) => ['roundel', 'roundel-crawl'].includes(policy))
+        .map(([policy, run]) => ({ policy, trace: 'x', capacity: '200%', ...run(trace, 2 * urls) }));
+      return cacheNumbers({ results, speed: [], traces: [trace], haveGoals: true });
+    };
+    expect(pointsLost(10_000)).toMatchObject([{ measured: 0, met: true }]);
+    expect(pointsLost(12_500)).toMatchObject([{ measured: expect.closeTo(10), met: false }]);
+  });
+
   it('weighs each miss by its size in the byte miss ratio', () => {
     const trace = parseTrace('0 a 30\n1 b 10\n2 a 30\n3 c 200\n', 'x');
     expect(simulate(EVICTION_POLICIES.lru, trace, 100)).toEqual({
@@ -243,7 +258,7 @@ describe('on trace files', { tags: 'slow' }, () => {
   it('the default policy keeps its miss ratios against the others at 1 %, 10 % and 25 % capacity', () => {
     const results = traces.flatMap((trace) =>
       ['1%', '10%', '25%'].flatMap((capacity) =>
-        ['roundel', 'lru', 's3-fifo', 'gdsf'].map((policy) => ({
+        ['roundel', 'roundel-crawl', 'lru', 's3-fifo', 'gdsf'].map((policy) => ({
           policy,
           trace: trace.name,
           capacity,
@@ -252,7 +267,7 @@ describe('on trace files', { tags: 'slow' }, () => {
       ),
     );
     const numbers = cacheNumbers({ results, speed: [], traces, haveGoals: true });
-    expect(numbers).toHaveLength(4);
+    expect(numbers).toHaveLength(5);
     // The goals are set for real traffic. Generated traces exceed two of them by about 2 %.
     const margin = recorded ? 1 : 1.03;
     for (const { figure, measured, goal } of numbers) {

@@ -35,6 +35,7 @@ const traffic: Traffic = {
   urls: 200,
   newUrls: 0,
   storeOnSecondRequest: false,
+  crawlThreshold: 0,
   isolates: 1,
   cpuMs: 1.5,
   backends: 0,
@@ -95,6 +96,17 @@ describe('the estimated bill', () => {
       totalOf({ hitRatio: 0 }),
     );
     expect(totalOf({ isolates: 10 })).toBeGreaterThan(totalOf({ isolates: 1 }));
+  });
+
+  it('charges a crawl almost as with storeOnSecondRequest, unless it is too slow to be detected', () => {
+    const fillRows = (more: Partial<Traffic>) =>
+      computeBill({ ...traffic, hitRatio: 0, newUrls: 1, ...more }, takes).lines.find(
+        ({ name }) => name === 'stored responses: rows written',
+      )?.amount ?? Number.NaN;
+    const share = (rps: number) => fillRows({ rps, crawlThreshold: 10_000 }) / fillRows({ rps });
+    // The first 10,000 of a day's 864,000 URLs are stored.
+    expect(share(10)).toBeCloseTo(10_000 / 864_000, 3);
+    expect(share(0.2)).toBe(1);
   });
 
   it('has fewer rows for a few pages that are stored again and again than for many', () => {
