@@ -1,6 +1,7 @@
 // Finds the routes that an HTTP PURGE or BAN request affects: those that a GET for the purged URLs may take, whatever
 // its scheme, headers and client.
-import { compileMatcher, type RouteMatcher } from '../config/routing/route-matcher.ts';
+import type { RouteMatcher } from '../config/routing/route-matcher.ts';
+import { routeTableOf } from '../config/routing/route-table.ts';
 import { plainRedirectOf } from '../config/routing/self-redirect.ts';
 import type { Config, Route } from '../config/schema/schema.ts';
 import { upperEscapes } from '../http/url/path-readings.ts';
@@ -21,14 +22,14 @@ export interface PurgedSite {
   readonly requested: Target;
 }
 
-/** O(size of the routes). */
+/** O(size of the host's routes). */
 export function routesOfUrl(config: Config, site: PurgedSite): Route[] {
   const { path } = site.target;
   const spellings = [upperEscapes(path), usualSpelling(path)];
   return routesOf(config, site, ({ paths }) => (spellings.some(paths) ? 'all' : 'none'));
 }
 
-/** `directory` ends with "/". May include a route that earlier ones leave nothing to. O(size of the routes). */
+/** `directory` ends with "/". May include a route that earlier ones leave nothing to. O(size of the host's routes). */
 export function routesUnder(config: Config, site: PurgedSite, directory: string): Route[] {
   const prefix = usualSpelling(directory);
   return routesOf(config, site, ({ route: { match } }) => {
@@ -41,7 +42,7 @@ export function routesUnder(config: Config, site: PurgedSite, directory: string)
 
 /**
  * The routes that serve a host together with one of `routes`. Each pattern of a host is tried with one name, and
- * `unnamed` is a target whose host no route names. O(hosts × size of the routes).
+ * `unnamed` is a target whose host no route names. O(hosts × size of a host's routes).
  */
 export function routesBeside(config: Config, routes: readonly Route[], unnamed: Target): Set<Route> {
   const patterns = new Set(config.routes.flatMap(({ match }) => match.hosts));
@@ -50,7 +51,8 @@ export function routesBeside(config: Config, routes: readonly Route[], unnamed: 
     const target = targetAs(unnamed, unnamed.scheme, canonicalHost(name, unnamed.scheme) ?? name);
     return routesUnder(config, { target, requested: target }, '/');
   });
-  return new Set(sites.filter((site) => site.some((route) => routes.includes(route))).flat());
+  const given = new Set(routes);
+  return new Set(sites.filter((site) => site.some((route) => given.has(route))).flat());
 }
 
 function mayMatchUnder(pattern: string, prefix: string): boolean {
@@ -66,7 +68,7 @@ function routesOf(
 ): Route[] {
   const found = new Set<Route>();
   for (const target of inBothSchemes(site.target)) {
-    for (const matcher of matchersOf(config)) {
+    for (const matcher of routeTableOf(config).matchersOfHosts([target.host, site.requested.host])) {
       const { route, hosts, methods } = matcher;
       const isHost =
         hosts(target) ||
@@ -86,12 +88,4 @@ function takesEveryClient(route: Route, scheme: Target['scheme']): boolean {
   // A redirect is skipped for its own URL, which one to the other scheme never has.
   const maySkip = location !== null && !location.startsWith(scheme === 'http' ? 'https:' : 'http:');
   return !maySkip && [clients, headers, cookies, query].every((condition) => condition === undefined);
-}
-
-const matchers = new WeakMap<Config, readonly RouteMatcher[]>();
-
-function matchersOf(config: Config): readonly RouteMatcher[] {
-  const compiled = matchers.get(config) ?? config.routes.map(compileMatcher);
-  matchers.set(config, compiled);
-  return compiled;
 }

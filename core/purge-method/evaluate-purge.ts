@@ -10,7 +10,7 @@ import { routesBeside, routesOfUrl, routesUnder } from './concerned-routes.ts';
 import { type ReadPurge, readPurge } from './read-purge.ts';
 
 export type AddressDecision =
-  /** `only`: the routes to which tags and "everything" are limited; null if no route needs protection. */
+  /** `only`: the routes to which tags and "everything" are limited; null for URLs, or if no route needs protection. */
   | { readonly type: 'allowed'; readonly only: readonly Route[] | null }
   /**
    * Some of the affected routes list the address, but this one does not. A partial purge would be mistaken for a
@@ -36,7 +36,7 @@ export interface EvaluatedPurge {
 const accepts = ({ cache }: Route): boolean => cache.purgeMethod || cache.purgeAllow !== undefined;
 const caches = ({ cache, respond }: Route): boolean => cache.enabled && respond === undefined;
 
-/** O(routes × length). */
+/** O(the host's routes × length); O(all routes) for tags and "everything". */
 export function evaluatePurge(
   config: Config,
   requested: Target,
@@ -86,7 +86,7 @@ export function evaluatePurge(
 
   const checkAddress = (): AddressDecision => {
     if (listing === undefined) return { type: 'unlisted' };
-    const all = config.routes.filter(caches);
+    const all = isWide ? config.routes.filter(caches) : [];
     const open = all.filter(allows);
     // A purge that may reach no cache at all cannot be what its sender means.
     const needed = isWide && open.length === 0 ? all : holders;

@@ -20,6 +20,7 @@ import { cacheDecisionOf, type Miss } from './cache/cache-result.ts';
 import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { freeCopiedBody } from './cache/stored-body.ts';
+import { PASSED_OVER_MAX } from './decisions/decision-record.ts';
 import { cacheLocationOf } from './decisions/explanation.ts';
 import {
   addExplainIdHeader,
@@ -147,7 +148,8 @@ function routeRequest(
   state.record?.recordRoute(
     snapshot,
     routed?.route.id ?? null,
-    preflight?.passedOver() ?? routes.passedOver(requestedTarget, method, requester),
+    preflight?.passedOver(PASSED_OVER_MAX) ??
+      routes.passedOver(requestedTarget, method, requester, undefined, PASSED_OVER_MAX),
   );
   if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${requestedTarget.canonicalUrl}` };
   const { route, target, guards } = routed;

@@ -2,8 +2,8 @@
 // its URL would match. This keeps clients from bypassing a limit by respelling the URL.
 import { announcesBody } from '../../http/request-limits.ts';
 import type { Route } from '../schema/schema.ts';
-import { compileGuards, type FindGuards } from './route-guards.ts';
-import type { RouteMatcher } from './route-matcher.ts';
+import { type CompiledRoute, compileGuards, type FindGuards } from './route-guards.ts';
+import type { IndexRoutes } from './route-index.ts';
 
 /** Returns the limit in bytes, or null if there is none. */
 export type BodyLimit = (...request: Parameters<FindGuards>) => number | null;
@@ -13,17 +13,18 @@ const limitOf = ({ pool, split, request }: Route): number | undefined =>
   (pool ?? split) === undefined ? undefined : request.bodyBytesMax;
 
 /** Null if no route has a limit. */
-export function compileBodyLimit(matchers: readonly RouteMatcher[]): BodyLimit | null {
+export function compileBodyLimit(matchers: readonly CompiledRoute[], index: IndexRoutes): BodyLimit | null {
   const isLimited = (route: Route): boolean => limitOf(route) !== undefined;
-  const limited = matchers.map(({ route }) => route).filter(isLimited);
-  if (limited.length === 0) return null;
-  const guardsOf = compileGuards(matchers, isLimited);
+  const smallest = matchers.reduce((least, { route }) => Math.min(least, limitOf(route) ?? least), Infinity);
+  if (smallest === Infinity) return null;
+  const guardsOf = compileGuards(matchers, index, isLimited);
   return (taken, target, method, requested, requester) => {
     // Over HTTP/2 an upload needs no header to announce it.
     const isPlainRead = (method === 'GET' || method === 'HEAD') && !announcesBody(requester.received);
     if (isPlainRead) return limitOf(taken.route) ?? null;
+    const guards = guardsOf(taken, target, method, requested, requester);
     // A path with too many possible interpretations may mean any route.
-    const guards = guardsOf(taken, target, method, requested, requester) ?? limited;
+    if (guards === null) return smallest;
     const limits = [taken.route, ...guards].flatMap((route) => limitOf(route) ?? []);
     return limits.length === 0 ? null : Math.min(...limits);
   };

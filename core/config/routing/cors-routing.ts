@@ -16,7 +16,7 @@ import type { PassedOver, Requester, Routed, RouteTable } from './route-table.ts
 
 export interface RoutedPreflight {
   readonly routed: Routed;
-  passedOver(): readonly PassedOver[];
+  passedOver(countMax?: number): readonly PassedOver[];
 }
 
 /** null unless the request is a preflight for a route with `cors`. All others are routed as they are. */
@@ -39,7 +39,10 @@ function routeAnnounced(
   const unmet = (route: Route) => unmetCondition(route, requested, announced, requester);
   const routed = routes.route(requested, announced.method, requester, unmet);
   if (!routed?.route.cors) return null;
-  return { routed, passedOver: () => routes.passedOver(requested, announced.method, requester, unmet) };
+  return {
+    routed,
+    passedOver: (countMax) => routes.passedOver(requested, announced.method, requester, unmet, countMax),
+  };
 }
 
 /** Browsers send these without announcing them: the CORS-safelisted request headers, and cookies. */

@@ -5,32 +5,45 @@ import { anyName } from '../../http/forwarding/header-names.ts';
 import { parseIp, withoutPort } from '../../http/ip.ts';
 import { canonicalHost, hostnameOf, type Target, targetAs } from '../../http/url/target.ts';
 import type { Route } from '../schema/schema.ts';
+import type { FindRoutes, IndexRoutes } from './route-index.ts';
 import { hostPatternsOf, type RouteMatcher } from './route-matcher.ts';
 
 /**
  * Returns the URL that the client requested. `requested` is the request's target; `reported` is the same with the
- * scheme and host that trusted proxies report. O(routes × length) if the hosts differ.
+ * scheme and host that trusted proxies report.
  */
 export type ChooseSite = (requested: Target, reported: Target) => Target;
 
-export function compileSiteChoice(matchers: readonly RouteMatcher[]): ChooseSite {
-  const sites = matchers.filter(({ route }) => namesSite(route));
+export function compileSiteChoice(matchers: readonly RouteMatcher[], index: IndexRoutes): ChooseSite {
+  let findSites: FindRoutes<RouteMatcher> | undefined;
+  const hasSite = (targets: readonly Target[], test = (_site: RouteMatcher) => true): boolean => {
+    findSites ??= index(distinctSites(matchers), ({ hostNames }) => ({ hostNames, paths: [] }));
+    const hosts = targets.map(({ host }) => host);
+    for (const site of findSites(hosts, ['/'])) if (targets.some(site.hosts) && test(site)) return true;
+    return false;
+  };
   return (requested, reported) => {
     if (reported.host === requested.host) return reported;
     const { scheme } = reported;
     const hostTarget = targetAs(requested, scheme, canonicalHost(requested.host, scheme) ?? requested.host);
-    const sitesOfHost = new Set(sites.filter(({ hosts }) => hosts(requested) || hosts(hostTarget)));
-    if (sitesOfHost.size === 0) return reported;
-    const sitesOfReported = new Set(sites.filter(({ hosts }) => hosts(reported)));
+    const ofHost = [requested, hostTarget];
+    if (!hasSite(ofHost)) return reported;
     const isSameSite =
-      [...sitesOfHost].every((site) => sitesOfReported.has(site)) &&
-      [...sitesOfReported].every((site) => sitesOfHost.has(site) || !servesWholeHost(site));
+      !hasSite(ofHost, ({ hosts }) => !hosts(reported)) &&
+      !hasSite([reported], (site) => !ofHost.some(site.hosts) && servesWholeHost(site));
     // Two private names that both have routes are two sites of an intranet.
     const isEdge =
       isAddress(requested.host) ||
-      (isPrivate(requested.host) && !(isPrivate(reported.host) && sitesOfReported.size > 0));
+      (isPrivate(requested.host) && !(isPrivate(reported.host) && hasSite([reported])));
     return isSameSite || isEdge ? reported : hostTarget;
   };
+}
+
+/** One route stands for all that the choice cannot tell apart, since a site may have thousands. */
+function distinctSites(matchers: readonly RouteMatcher[]): RouteMatcher[] {
+  const sites = matchers.filter(({ route }) => namesSite(route));
+  const keyOf = (site: RouteMatcher) => JSON.stringify([hostPatternsOf(site.route), servesWholeHost(site)]);
+  return [...new Map(sites.map((site) => [keyOf(site), site])).values()];
 }
 
 /** A fixed response for some paths, such as that to a proxy's health check, does not define a site. */

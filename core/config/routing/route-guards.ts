@@ -14,10 +14,14 @@ import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
 import { locationOf } from '../../site-rules/fixed-response.ts';
 import type { Route } from '../schema/schema.ts';
-import { compileSiteChoice } from './forwarded-host.ts';
+import type { IndexRoutes } from './route-index.ts';
 import { hostPatternsOf, type RouteMatcher, splitHost } from './route-matcher.ts';
 import { type Guard, hasRules, skippedGuardOf } from './rule-order.ts';
-import { compileSelfRedirect } from './self-redirect.ts';
+import type { IsSelfRedirect } from './self-redirect.ts';
+
+export interface CompiledRoute extends RouteMatcher {
+  readonly isSelfRedirect: IsSelfRedirect | null;
+}
 
 /** Replaces the usual check of a route's conditions. Returns the first condition that is not met. */
 export type FindUnmetCondition = (route: Route) => string | null;
@@ -25,7 +29,7 @@ export type FindUnmetCondition = (route: Route) => string | null;
 /**
  * Returns null if the path has too many readings (interpretations by an origin) to check; the edge then rejects the
  * request. `target` is the URL that the client requested; `requested` is the target of the received request. O(readings
- * × routes × length).
+ * × routes that may match × length).
  */
 export type FindGuards = (
   taken: RouteMatcher,
@@ -42,16 +46,19 @@ const NONE: readonly Route[] = [];
 const [EXACT, ANY_CASE, ANY_SLASH, ANY_CASE_AND_SLASH, ALL_MODES] = [1, 2, 4, 8, 15];
 
 /** `isGuard` decides whether a route has rules to enforce. */
-export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRules): FindGuards {
-  const chooseSite = compileSiteChoice(matchers);
+export function compileGuards(
+  matchers: readonly CompiledRoute[],
+  index: IndexRoutes,
+  isGuard = hasRules,
+): FindGuards {
   const routes = matchers
     .slice(0, matchers.findLastIndex(({ route }) => isGuard(route)) + 1)
     .map((matcher) => {
-      const { route } = matcher;
-      const matchingModes = compileMatchingModes(matcher);
-      const isSelfRedirect = compileSelfRedirect(route, chooseSite);
+      const { route, isSelfRedirect } = matcher;
+      const { matchingModes, patterns } = compileMatchingModes(matcher);
       return {
         matcher,
+        patterns,
         matchingModes,
         isOnOtherPort: compileOtherPort(route),
         moves: isMove(route, matchingModes),
@@ -60,6 +67,11 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
       };
     })
     .filter(({ moves, ifSkipped }) => !moves || ifSkipped !== null);
+  const findRoutes = index(routes, ({ matcher, patterns }) => ({
+    hostNames: matcher.hostNames,
+    paths: patterns,
+  }));
+  const positions = new Map<RouteMatcher, number>(routes.map(({ matcher }, position) => [matcher, position]));
 
   return (taken, target, method, requested, requester, unmet) => {
     if (routes.length === 0 || taken.route.respond !== undefined) return NONE;
@@ -73,7 +85,10 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
       let undecided = ALL_MODES;
       // The route was matched by the Host that a trusted proxy sent, but the origin receives the forwarded host.
       let isHostLeft = false;
-      for (const { matcher, matchingModes, isOnOtherPort, moves, isSelfRedirect, ifSkipped } of routes) {
+      const spellings = [...new Set([reading, folded, withoutTrailingSlash(folded)])];
+      // The route that was taken may end the search even if its patterns match neither this host nor this reading.
+      const candidates = findRoutes([target.host], spellings, positions.get(taken));
+      for (const { matcher, matchingModes, isOnOtherPort, moves, isSelfRedirect, ifSkipped } of candidates) {
         const { route, hosts, paths, methods, conditions } = matcher;
         if (matcher === taken) {
           isHostLeft = paths(reading) || readPatternsOf(route)(reading);
@@ -109,16 +124,23 @@ export function compileGuards(matchers: readonly RouteMatcher[], isGuard = hasRu
 /** Returns the comparison modes in which a path matches. `folded` is the same path, case-folded. */
 type MatchingModes = (path: string, folded: string) => number;
 
-function compileMatchingModes({ route: { match }, paths }: RouteMatcher): MatchingModes {
-  const patterns = [...new Set([...match.paths.map(upperEscapes), ...match.paths.map(decodedPattern)])];
-  const anyCase = anyGlob(patterns.map(foldedCase));
+/** If any mode matches, one of `patterns` matches the path, or the folded path with or without its trailing slash. */
+function compileMatchingModes({ route: { match }, paths }: RouteMatcher): {
+  readonly matchingModes: MatchingModes;
+  readonly patterns: readonly string[];
+} {
+  const literal = match.paths.map(upperEscapes);
+  const patterns = [...new Set([...literal, ...match.paths.map(decodedPattern)])];
+  const foldedPatterns = patterns.map(foldedCase);
+  const anyCase = anyGlob(foldedPatterns);
   const anySlash = withAnySlash(patterns);
-  const anyCaseAndSlash = withAnySlash(patterns.map(foldedCase));
-  return (path, folded) => {
+  const anyCaseAndSlash = withAnySlash(foldedPatterns);
+  const matchingModes: MatchingModes = (path, folded) => {
     if (paths(path)) return ALL_MODES;
     if (!anyCaseAndSlash(folded)) return 0;
     return ANY_CASE_AND_SLASH | (anyCase(folded) ? ANY_CASE : 0) | (anySlash(path) ? ANY_SLASH : 0);
   };
+  return { matchingModes, patterns: [...new Set([...literal, ...withDirectories(foldedPatterns)])] };
 }
 
 /** "*%2e*" is not decoded: it is meant to match the escape itself, not every dot. */
@@ -131,9 +153,12 @@ function decodedPattern(pattern: string): string {
 
 /** Express and Rails read "/admin" and "/admin/" as the same. */
 function withAnySlash(patterns: readonly string[]): Glob {
-  const directories = patterns.flatMap((pattern) => /^(.*[^*/])\/\*?$/.exec(pattern)?.[1] ?? []);
-  const matches = anyGlob([...patterns, ...directories]);
+  const matches = anyGlob(withDirectories(patterns));
   return (path) => matches(path) || (path.endsWith('/') && matches(withoutTrailingSlash(path)));
+}
+
+function withDirectories(patterns: readonly string[]): string[] {
+  return [...patterns, ...patterns.flatMap((pattern) => /^(.*[^*/])\/\*?$/.exec(pattern)?.[1] ?? [])];
 }
 
 /** Origins choose a virtual host by its name, and the client chooses the port in Host. */

@@ -14,6 +14,8 @@ export type Site = Pick<Target, 'scheme' | 'host'>;
 
 export interface RouteMatcher {
   readonly route: Route;
+  /** The patterns of `hosts` without their ports, for the index (route-index.ts). */
+  readonly hostNames: readonly string[];
   readonly hosts: (site: Site) => boolean;
   /** Takes a path whose escapes are in upper case. */
   readonly paths: Glob;
@@ -23,9 +25,11 @@ export interface RouteMatcher {
 
 export function compileMatcher(route: Route): RouteMatcher {
   const { match } = route;
-  const hosts = hostPatternsOf(route).map(compileHost);
+  const patterns = hostPatternsOf(route);
+  const hosts = patterns.map(compileHost);
   return {
     route,
+    hostNames: patterns.map(({ name }) => name),
     hosts: hosts.length === 0 ? () => true : (site) => hosts.some((matches) => matches(site)),
     paths: anyGlob(match.paths.map(upperEscapes)),
     methods: anyGlob(match.methods.map((method) => method.toUpperCase())),

@@ -3,8 +3,15 @@
 //
 // Behind a proxy that a route trusts, the host is the one that the proxy reports, unless Host names another site
 // (forwarded-host.ts). The Host header counts too, since it may be the name by which the proxy knows the edge.
+//
+// Only the routes that may match a request's host and path are tried (route-index.ts).
 import type { Fields } from '../../http/fields.ts';
-import { mayHaveForwardedUrl, type Requester, targetOfVisitor } from '../../http/forwarding/visitor.ts';
+import {
+  forwardedHostsOf,
+  mayHaveForwardedUrl,
+  type Requester,
+  targetOfVisitor,
+} from '../../http/forwarding/visitor.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
 import type { Target } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
@@ -12,6 +19,7 @@ import type { Config, Route } from '../schema/schema.ts';
 import { compileBodyLimit } from './body-limit.ts';
 import { type ChooseSite, compileSiteChoice } from './forwarded-host.ts';
 import { compileGuards, type FindUnmetCondition } from './route-guards.ts';
+import { type FindRoutes, type IndexRoutes, indexRoutes, type Patterns } from './route-index.ts';
 import { compileMatcher, type RouteMatcher } from './route-matcher.ts';
 import { type Guard, skippedGuardOf } from './rule-order.ts';
 import { compileSelfRedirect } from './self-redirect.ts';
@@ -19,25 +27,29 @@ import { compileSelfRedirect } from './self-redirect.ts';
 export type { Requester };
 
 export interface RouteTable {
-  /** `host` is in lower case with its port, if any; `path` is raw, without the query. O(routes × length). */
+  /** `host` is in lower case with its port, if any; `path` is raw, without the query. */
   match(host: string, path: string, method: string, received?: Fields, query?: string): Route | null;
-  /**
-   * Returns the route of a request, and the URL that the client requested; null if no route matches. O(routes ×
-   * length).
-   */
+  /** Returns the route of a request, and the URL that the client requested; null if no route matches. */
   route(target: Target, method: string, requester: Requester, unmet?: FindUnmetCondition): Routed | null;
-  /** Why each route before the one that takes the request does not: `host`, `path`, `method`, a condition, or `redirect to itself`. */
+  /**
+   * Why each route before the one that takes the request does not: `host`, `path`, `method`, a condition, or `redirect
+   * to itself`. O(routes), or O(countMax) for only the first of them.
+   */
   passedOver(
     target: Target,
     method: string,
     requester: Requester,
     unmet?: FindUnmetCondition,
+    countMax?: number,
   ): readonly PassedOver[];
   /**
    * Every route that may get some client's request for this URL. `requested`: the target of such a request, if it is
-   * known by which name proxies call the edge.
+   * known by which name proxies call the edge. Without it, any route that trusts a proxy may get the request, and of
+   * those for other hosts, one may stand for all that have the same cache keys.
    */
   candidates(visited: Target, method: string, requested?: Target): readonly Route[];
+  /** In order, at least the routes that match one of the hosts, whatever their paths. */
+  matchersOfHosts(hosts: readonly string[]): Iterable<RouteMatcher>;
 }
 
 export interface Routed {
@@ -69,38 +81,44 @@ export function routeTableOf(config: Config): RouteTable {
   return table;
 }
 
-export function compileRoutes(routes: readonly Route[]): RouteTable {
+/** `index` is a parameter so that the results can be compared with those of trying every route. */
+export function compileRoutes(routes: readonly Route[], index: IndexRoutes = indexRoutes): RouteTable {
   const internList = createListInterner();
   const matchers = routes.map(compileMatcher);
-  const chooseSite = compileSiteChoice(matchers);
+  const chooseSite = compileSiteChoice(matchers, index);
   const compiled = matchers.map((matcher) => ({
     ...matcher,
     trusted: internList(matcher.route.request.trustedProxies),
     isSelfRedirect: compileSelfRedirect(matcher.route, chooseSite),
   }));
   const trustsAny = compiled.some(({ trusted }) => trusted.length > 0);
-  const guardsOf = compileGuards(compiled);
-  const bodyLimitOf = compileBodyLimit(compiled);
+  const guardsOf = compileGuards(compiled, index);
+  const bodyLimitOf = compileBodyLimit(compiled, index);
+  const findRoutes = index(compiled, patternsOf);
+  // Only purges need these two.
+  let findForAnyProxy: typeof findRoutes | undefined;
+  let findByHost: FindRoutes<RouteMatcher> | undefined;
   return {
     match(host, path, method, received = [], query = '') {
-      const isPath = pathTest(path);
+      const spellings = spellingsOf(path);
       const requested = { scheme: 'http', host, query } as const;
       const requester = { received, peer: { clientIp: '' } };
-      const found = compiled.find(
+      const found = [...findRoutes([host], spellings)].find(
         ({ hosts, paths, methods, conditions }) =>
-          isPath(paths) && methods(method) && hosts(requested) && !conditions?.(requested, requester),
+          spellings.some(paths) && methods(method) && hosts(requested) && !conditions?.(requested, requester),
       );
       return found?.route ?? null;
     },
     route(target, method, requester, unmet) {
       const { received } = requester;
-      const isPath = pathTest(target.path);
+      const spellings = spellingsOf(target.path);
       const clientUrlsFor =
         trustsAny && mayHaveForwardedUrl(received) ? visitorsTargets(target, requester, chooseSite) : null;
       let skipped: Guard[] | null = null;
-      for (const matcher of compiled) {
+      const possibleHosts = clientUrlsFor ? [target.host, ...forwardedHostsOf(received)] : [target.host];
+      for (const matcher of findRoutes(possibleHosts, spellings)) {
         const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } = matcher;
-        if (!isPath(paths) || !methods(method)) continue;
+        if (!spellings.some(paths) || !methods(method)) continue;
         const urls = clientUrlsFor?.(trusted);
         const seen = urls?.seen ?? target;
         if (!hosts(seen) && (seen === target || !hosts(target))) continue;
@@ -130,27 +148,35 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
       }
       return null;
     },
-    passedOver(target, method, requester, unmet) {
-      const isPath = pathTest(target.path);
+    passedOver(target, method, requester, unmet, countMax = Infinity) {
+      const spellings = spellingsOf(target.path);
       const clientUrlsFor = visitorsTargets(target, requester, chooseSite);
       const reasons: PassedOver[] = [];
       for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
         const because =
           (!hosts(clientUrlsFor(trusted).seen) && !hosts(target) && 'host') ||
-          (!isPath(paths) && 'path') ||
+          (!spellings.some(paths) && 'path') ||
           (!methods(method) && 'method') ||
           (unmet ? unmet(route) : conditions?.(target, requester)) ||
           (isSelfRedirect?.(target, method, requester) ? 'redirect to itself' : null);
-        if (because === null) break;
+        if (because === null || reasons.length >= countMax) break;
         reasons.push({ route: route.id, because });
       }
       return reasons;
     },
     candidates(visited, method, requested) {
-      const isPath = pathTest(visited.path);
+      const spellings = spellingsOf(visited.path);
+      if (trustsAny && requested === undefined) findForAnyProxy ??= index(compiled, patternsForAnyProxy());
+      const possible = requested
+        ? findRoutes([visited.host, requested.host], spellings)
+        : (findForAnyProxy ?? findRoutes)([visited.host], spellings);
       const found: Route[] = [];
-      for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of compiled) {
-        if (!isPath(paths) || !methods(method) || route.match.schemes?.includes(visited.scheme) === false)
+      for (const { route, hosts, paths, methods, conditions, trusted, isSelfRedirect } of possible) {
+        if (
+          !spellings.some(paths) ||
+          !methods(method) ||
+          route.match.schemes?.includes(visited.scheme) === false
+        )
           continue;
         const isHost = hosts(visited);
         if (isHost || (trusted.length > 0 && (requested === undefined || hosts(requested))))
@@ -159,6 +185,28 @@ export function compileRoutes(routes: readonly Route[]): RouteTable {
       }
       return found;
     },
+    matchersOfHosts(hosts) {
+      findByHost ??= index(compiled, ({ hostNames }) => ({ hostNames, paths: [] }));
+      return findByHost(hosts, ['/']);
+    },
+  };
+}
+
+function patternsOf({ hostNames, route }: RouteMatcher): Patterns {
+  return { hostNames, paths: route.match.paths.map(upperEscapes) };
+}
+
+/** Of the routes that trust a proxy and derive the same cache keys from the same URLs, the first gets every host. */
+function patternsForAnyProxy(): (matcher: RouteMatcher) => Patterns {
+  const known = new Set<string>();
+  return (matcher) => {
+    const { match, cache, request } = matcher.route;
+    if (request.trustedProxies.length === 0) return patternsOf(matcher);
+    const { paths, methods, schemes } = match;
+    const rules = JSON.stringify([paths, methods, schemes, cache.enabled, cache.key, request.removeQuery]);
+    if (known.has(rules)) return patternsOf(matcher);
+    known.add(rules);
+    return { ...patternsOf(matcher), hostNames: [] };
   };
 }
 
@@ -206,8 +254,8 @@ function createListInterner(): (list: readonly string[]) => readonly string[] {
 }
 
 /** A path matches as it was sent, or without needless escapes, as in its cache key. */
-function pathTest(path: string): (paths: RouteMatcher['paths']) => boolean {
+function spellingsOf(path: string): readonly string[] {
   const literal = upperEscapes(path);
   const usual = usualSpelling(path);
-  return (paths) => paths(literal) || (usual !== literal && paths(usual));
+  return usual === literal ? [literal] : [literal, usual];
 }

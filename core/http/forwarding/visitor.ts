@@ -62,6 +62,15 @@ export function mayHaveForwardedUrl(fields: Fields): boolean {
   return fields.some(([name]) => FORWARDED_URL_FIELDS.has(name));
 }
 
+/** Every host that `visitorOf` may take from the headers, whichever proxies are trusted. O(length). */
+export function forwardedHostsOf(fields: Fields): string[] {
+  const named = [
+    ...valuesOf(fields, 'x-forwarded-host'),
+    ...elementsOf(fields).map((hop) => hop.get('host') ?? ''),
+  ];
+  return named.map((host) => canonicalHost(host, 'http')).filter((host) => host !== null);
+}
+
 /**
  * `fields`: headers of the request, including those that Connection names. Proxies pass a client's Connection on, so it
  * must not remove what they report. O(length).

@@ -34,7 +34,7 @@ const LATER_CANDIDATES_MAX = 16;
 const LATER_CHOICES_MAX = 12;
 const URL_CHARACTERS_MAX = 2_048;
 const POOLS_MAX = 32;
-const PASSED_OVER_MAX = 64;
+export const PASSED_OVER_MAX = 64;
 const TIERS_MAX = 16;
 
 export class DecisionRecord implements ChoiceRecord {
@@ -66,8 +66,7 @@ export class DecisionRecord implements ChoiceRecord {
     route: string | null,
     passedOver: readonly PassedOver[],
   ): void {
-    const shown = passedOver.slice(0, PASSED_OVER_MAX);
-    this.#explained = { ...this.#explained, configVersion: version, healthEpoch, route, passedOver: shown };
+    this.#explained = { ...this.#explained, configVersion: version, healthEpoch, route, passedOver };
   }
 
   recordRule(line: RuleLine): void {

@@ -75,6 +75,7 @@ describe('the routes behind proxies that are trusted', () => {
         id: 'inner',
         match: { hosts: ['edge.internal'] },
         pool: 'web',
+        cache: { enabled: true },
         request: { trustedProxies: ['10.0.0.0/8'] },
       },
       { id: 'rest', pool: 'web' },
