@@ -52,6 +52,12 @@ export const dryRunSchema = z
             "Imbalance: the largest ratio of a backend's actual share to its weighted share. 1.04 = " +
               'some backend gets 4 % more than its share. null: no backend accepts requests.',
           ),
+          isEstimate: z
+            .literal(true)
+            .optional()
+            .describe(
+              "The figures are estimates: the pools' hash rings or tables are too large to build for a dry run.",
+            ),
         }),
       ),
     }),

@@ -11,6 +11,8 @@ export interface PoolPreview {
    */
   readonly maxShareBefore: number | null;
   readonly maxShareAfter: number | null;
+  /** The figures are estimates, because the pool's hash tables would cost too much to build. */
+  readonly isEstimate?: true;
 }
 
 export interface ConfigPreview {

@@ -14,7 +14,7 @@ import { parseConfig } from '../config/validate/parse-config.ts';
 import { checkSecrets } from '../config/validate/secret-rules.ts';
 import { warningsAbout } from '../config/validate/warnings.ts';
 import type { NewEvent } from '../events/event.ts';
-import { previewPool } from '../load-balancing/selection/preview-shares.ts';
+import { newPreviewBudget, previewPool } from '../load-balancing/selection/preview-shares.ts';
 import type { StatedShards } from '../resharding/job/requested-layout.ts';
 import {
   type AcceptedResize,
@@ -123,12 +123,13 @@ export function planConfigChange(
     ...resize.warnings,
   ];
   if (dryRun) {
+    const budget = newPreviewBudget();
     return {
       type: 'dry-run',
       ...(warnings.length > 0 && { warnings }),
       diff: diffConfigs(current.config, document),
       preview: {
-        ...previewConfig(before, after, previewPool),
+        ...previewConfig(before, after, (from, to) => previewPool(from, to, budget)),
         ...(resize.type !== 'none' && { shards: resize.preview }),
       },
     };

@@ -1,7 +1,7 @@
 // Tells backend selection what keeps requests from a backend: its status from active health checks, an ejection by this
 // isolate's outlier detection, the concurrency limit and the circuit breaker.
 import type { LimitSkipReason } from '../../core/load-balancing/selection/skip-reasons.ts';
-import type { HealthStatus } from '../../durable-objects/interfaces/directory.ts';
+import type { HealthStatus, HealthStatuses } from '../../durable-objects/interfaces/directory.ts';
 import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
@@ -33,9 +33,13 @@ export function isPassedOver(
   return isSuspected || ejectedUntil(snapshot, pool, backend, nowMs) !== null;
 }
 
-/** Names are free text, so only own properties count. */
-export function healthStatusOf({ health }: EdgeSnapshot, pool: string, backend: string): HealthStatus | null {
-  const statuses = Object.hasOwn(health, pool) ? health[pool] : undefined;
+/** By backend id. Names are free text, so only own properties count. */
+export function healthStatusesOf({ health }: EdgeSnapshot, pool: string): HealthStatuses[string] | null {
+  return (Object.hasOwn(health, pool) ? health[pool] : undefined) ?? null;
+}
+
+export function healthStatusOf(snapshot: EdgeSnapshot, pool: string, backend: string): HealthStatus | null {
+  const statuses = healthStatusesOf(snapshot, pool);
   return (statuses && Object.hasOwn(statuses, backend) ? statuses[backend] : undefined) ?? null;
 }
 

@@ -1,8 +1,9 @@
 // Builds and caches this isolate's runtime objects for the configured backend pools: their load balancers and the state
-// of their backends. A pool whose configuration changes gets new balancers, while its measurements are kept by name and
-// id (backend-state.ts, pool-state.ts).
+// of their backends. A pool whose backends or strategy change gets new balancers, while its measurements are kept by
+// name and id (backend-state.ts, pool-state.ts).
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { keepTablesOfTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyAfterRefusal } from '../../core/load-balancing/selection/refusal-strategy.ts';
 import { createBalancer } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { bindingOf } from '../../core/origins/binding.ts';
@@ -10,7 +11,7 @@ import { newTransportLimits } from '../../core/origins/transport.ts';
 import type { Random } from '../../core/random.ts';
 import { type BackendState, inFlightAt, newBackendState } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
-import { poolLayers } from './pool-layers.ts';
+import { type Balancing, balancingOf, poolLayers } from './pool-layers.ts';
 import { newPoolState, type PoolState, redefinePoolState } from './pool-state.ts';
 import type { Chooser, RuntimeBackend, RuntimePool, Service } from './runtime-pool.ts';
 
@@ -28,7 +29,7 @@ type Environment = Pick<PoolDependencies, 'region' | 'env'>;
 
 export type PoolSource = Pick<PoolRegistry, 'get'>;
 
-type Choosers = Chooser & Pick<RuntimePool, 'others'>;
+type Choosers = Chooser & Pick<RuntimePool, 'others' | 'tables'>;
 
 export class PoolRegistry {
   readonly #deps: PoolDependencies;
@@ -41,7 +42,7 @@ export class PoolRegistry {
   readonly #backendStates = new Map<string, BackendState>();
   /** By pool name. */
   readonly #poolStates = new Map<string, PoolState>();
-  /** By pool name, with the JSON of the pool that they were built for. */
+  /** By pool name, with the JSON of what they were built from. */
   readonly #choosers = new Map<string, { readonly definition: string; readonly choosers: Choosers }>();
 
   constructor(deps: PoolDependencies) {
@@ -128,18 +129,24 @@ export class PoolRegistry {
     };
   }
 
-  /** A change elsewhere in the configuration must not restart this pool's rotation, or rebuild its hash tables. */
+  /** A change of anything else, such as a timeout, must not restart the pool's rotation. */
   #choosersOf(name: string, config: Pool): Choosers {
-    const definition = JSON.stringify(config);
+    const { type } = config.strategy;
+    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyAfterRefusal(type);
+    const balancing = balancingOf(config);
+    const definition = JSON.stringify([balancing, typeForOthers]);
     const known = this.#choosers.get(name);
     if (known?.definition === definition) return known.choosers;
     const { random, region } = this.#deps;
-    const { type } = config.strategy;
-    const typeForOthers = config.refusals.statuses.length === 0 ? type : strategyAfterRefusal(type);
-    const forOthers = { ...config, strategy: { ...config.strategy, type: typeForOthers } };
+    const tables = known?.choosers.tables ?? new Map<string, unknown>();
+    const parameters = { ...balancing.parameters, tables };
+    keepTablesOfTiers(balancing.backends, parameters, balancing.preferRegion);
+    const chooserBy = (type: string) =>
+      chooserOf({ ...balancing, parameters: { ...parameters, type } }, region, random);
     const choosers = {
-      ...chooserOf(config, region, random),
-      others: typeForOthers === type ? null : chooserOf(forOthers, region, random),
+      ...chooserBy(type),
+      others: typeForOthers === type ? null : chooserBy(typeForOthers),
+      tables,
     };
     this.#choosers.set(name, { definition, choosers });
     return choosers;
@@ -181,12 +188,10 @@ function inEnvironment(pool: RuntimePool, { region, env = {} }: Environment): Ru
   return { ...pool, ...inRegion(pool), others, backends, unbound: unboundOf(backends) };
 }
 
-function chooserOf(config: Pool, region: string | null, random: Random): Chooser {
-  const { type, maxShare, hashSeed } = config.strategy;
-  const layers = poolLayers(config, region, random);
+function chooserOf(balancing: Balancing, region: string | null, random: Random): Chooser {
+  const layers = poolLayers(balancing, region, random);
   const [firstTier] = layers?.tiersFor(null) ?? [];
-  const balancer =
-    firstTier?.balancer ?? createBalancer({ type, maxShare, hashSeed }, config.backends, random);
+  const balancer = firstTier?.balancer ?? createBalancer(balancing.parameters, balancing.backends, random);
   return { balancer, layers };
 }
 

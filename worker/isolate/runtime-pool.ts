@@ -46,6 +46,8 @@ export interface RuntimePool {
    * chooses then too.
    */
   readonly others: Chooser | null;
+  /** The hash rings and Maglev tables that the balancers have built. The pool's next version takes them over. */
+  readonly tables: Map<string, unknown>;
   /** What is measured of the backends, at that time (epoch ms). */
   viewAt(nowMs: number): PoolView;
   readonly state: PoolState;

@@ -3,6 +3,7 @@
 // 503 does not save a backend that refuses connections, or the other way round.
 import type { Random } from '../../random.ts';
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
+import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
 import { FailedPaths, type Requested, type Span } from './failed-paths.ts';
 
@@ -62,8 +63,7 @@ export class OutlierDetector {
   /** True if another pool takes the requests when none is left here. */
   #hasFallback = false;
   readonly #stats = new Map<string, BackendStats>();
-  /** Backends whose ejection may have ended unnoticed. */
-  readonly #ejected = new Set<string>();
+  readonly #ejected = new ExpiringSet();
   readonly #failedPaths = new FailedPaths();
   #intervalStartedAt = Number.NEGATIVE_INFINITY;
 
@@ -148,17 +148,18 @@ export class OutlierDetector {
     const uncappedMs = baseEjectionMs * stats.ejections * (1 + JITTER_RATIO * this.#random.next());
     stats.ejectedAt = nowMs;
     stats.ejectedUntil = nowMs + Math.round(Math.min(uncappedMs, maxEjectionMs));
-    this.#ejected.add(backend);
+    this.#ejected.add(backend, stats.ejectedUntil);
     return stats.ejectedUntil;
   }
 
   /** Epoch ms; null if it is not ejected now. O(1). */
   ejectedUntil(backend: string, nowMs: number): number | null {
-    if (!this.#ejected.has(backend)) return null;
-    const until = this.#stats.get(backend)?.ejectedUntil ?? 0;
-    if (nowMs < until) return until;
-    this.#ejected.delete(backend);
-    return null;
+    return this.#ejected.endOf(backend, nowMs);
+  }
+
+  /** Grows whenever an ejection has begun or ended. */
+  revisionAt(nowMs: number): number {
+    return this.#ejected.revisionAt(nowMs);
   }
 
   /** Epoch ms; −Infinity if it never was ejected or still is. O(1). */
@@ -169,7 +170,7 @@ export class OutlierDetector {
 
   /** A `healthy` status that is newer than the ejection ends it. O(1). */
   recordHealthy(backend: string, since: number, nowMs: number): void {
-    if (!this.#ejected.has(backend)) return;
+    if (this.ejectedUntil(backend, nowMs) === null) return;
     const stats = this.#statsOf(backend);
     if (since <= stats.ejectedAt) return;
     stats.ejectedUntil = Math.min(stats.ejectedUntil, nowMs);

@@ -2,6 +2,7 @@
 // backend is suspected, and skipped until a connect probe has finished. If that fails, the backend is ejected
 // (outlier-detector.ts) and probed every second. Both need another backend or a fallback pool. If the probe succeeds,
 // nothing happens, and failures count as usual.
+import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
 import type { Detection, OutlierDetector } from './outlier-detector.ts';
 
@@ -13,8 +14,8 @@ type IsUsable = (backend: string) => boolean;
 
 export class Reachability {
   readonly #outliers: OutlierDetector;
-  /** Epoch ms until which each backend is skipped. */
-  readonly #suspected = new Map<string, number>();
+  /** The backends that are skipped. */
+  readonly #suspected = new ExpiringSet();
   /** Epoch ms at which each backend is checked next. */
   readonly #unreachable = new Map<string, number>();
 
@@ -24,17 +25,22 @@ export class Reachability {
 
   /** Records a failed connection. `isUsable` returns whether a backend is otherwise available. O(n). */
   suspect(backend: string, nowMs: number, isUsable: IsUsable): void {
-    if (this.#hasAlternative(backend, nowMs, isUsable)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
+    if (this.#hasAlternative(backend, nowMs, isUsable)) this.#suspected.add(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** True if the backend is skipped until the check has ended. O(1). */
   isSuspected(backend: string, nowMs: number): boolean {
-    return this.#suspected.size > 0 && nowMs < (this.#suspected.get(backend) ?? 0);
+    return this.#suspected.endOf(backend, nowMs) !== null;
+  }
+
+  /** Grows whenever a suspicion has begun or ended. */
+  revisionAt(nowMs: number): number {
+    return this.#suspected.revisionAt(nowMs);
   }
 
   /** A health check has failed too, so the backend stays suspected until its health status arrives. O(1). */
   extendSuspicion(backend: string, nowMs: number): void {
-    if (this.isSuspected(backend, nowMs)) this.#suspected.set(backend, nowMs + SUSPECT_MS_MAX);
+    if (this.isSuspected(backend, nowMs)) this.#suspected.add(backend, nowMs + SUSPECT_MS_MAX);
   }
 
   /** Records that the backend accepts connections. O(1). */

@@ -4,6 +4,7 @@
 import type { Random } from '../../random.ts';
 import type { Balancer, BalancerBackend, BalancerParameters } from '../strategies/balancer.ts';
 import { createBalancer } from '../strategies/create-balancer.ts';
+import { keepTablesOf } from '../strategies/hash-tables.ts';
 import { regionDistanceKm } from './region-distance.ts';
 import type { Tier } from './selection-layers.ts';
 
@@ -79,6 +80,24 @@ export function divideIntoTiers(
     }
     return tiers;
   };
+}
+
+/** Deletes the hash tables that no tier of these backends would use, unless two regions are equally far away. */
+export function keepTablesOfTiers(
+  backends: readonly TieredBackend[],
+  parameters: BalancerParameters,
+  preferRegion: boolean,
+): void {
+  const groups = new Map<string, TieredBackend[]>();
+  for (const backend of backends) {
+    const { priority, region = '' } = backend;
+    for (const name of preferRegion ? [`${priority}`, `${priority} ${region}`] : [`${priority}`]) {
+      const group = groups.get(name) ?? [];
+      group.push(backend);
+      groups.set(name, group);
+    }
+  }
+  keepTablesOf(parameters, groups.values());
 }
 
 function compareDistances(one: number | null, other: number | null): number {

@@ -2,6 +2,7 @@
 // or skipped, without affecting where real requests go.
 import { deferralsIn } from './deferrals.ts';
 import { isPanic, noBackend, type Selection, selectPinned } from './select-backend.ts';
+import type { TierState } from './selection-layers.ts';
 import {
   type Deferral,
   pinnedSkipReason,
@@ -10,7 +11,7 @@ import {
   SOFT_SKIP_REASONS,
   skipReasonOf,
 } from './skip-reasons.ts';
-import { type TierState, tierStates, tiersInOrder } from './tiers.ts';
+import { tierStates, tiersInOrder } from './tiers.ts';
 
 /** One line of `explain`. */
 export interface Candidate {

@@ -1,10 +1,18 @@
 // Previews a change to a pool's configuration, for dry runs: each backend's share of the traffic if all are healthy,
-// and how many hash keys would move to another backend.
+// and how many hash keys would move to another backend. A dry run shares its thread with requests, so it builds hash
+// tables only within a fixed budget, and estimates the rest (preview-estimates.ts).
 
 import { isInRotation } from '../../in-rotation.ts';
 import { seededRandom } from '../../random.ts';
 import type { Balancer, PoolView } from '../strategies/balancer.ts';
 import { createBalancer } from '../strategies/create-balancer.ts';
+import {
+  estimatedMaxShare,
+  type Rotation,
+  sameRaceRatio,
+  sameWinnerChance,
+  tableCost,
+} from './preview-estimates.ts';
 import type { SelectableBackend } from './skip-reasons.ts';
 
 /** The part of a pool's configuration that decides where keys go. */
@@ -31,10 +39,15 @@ export interface PoolSharesPreview {
    */
   readonly maxShareBefore: number | null;
   readonly maxShareAfter: number | null;
+  /** The pool's hash tables were not built. */
+  readonly isEstimate?: true;
 }
 
 /** A moved ratio r is accurate to ± 2·√(r(1 − r)/SAMPLE_KEYS), about 0.3 % in most cases; 0 and 1 are exact. */
 const SAMPLE_KEYS = 32_768;
+
+/** About 0.2 s and 30 MB. Enough to compare two rings of 300 backends with the default `maxShare`. */
+const WORK_MAX = 1_000_000;
 
 const IDLE: PoolView = { inFlight: () => 0 };
 /** Strategies that ignore weights other than 0. */
@@ -50,16 +63,28 @@ function firstTierBackends({ backends }: PreviewedPool): PreviewedPool['backends
   return active.filter(({ priority = 0 }) => priority === first);
 }
 
-/**
- * Keys of a draining or disabled backend go where they would go without it, so the balancer is built from the others.
- */
-function balancerOf(pool: PreviewedPool): Balancer {
-  return createBalancer(pool.strategy, firstTierBackends(pool), seededRandom(0));
+/** A pool as it takes new keys. Those of a draining or disabled backend go where they would go without it. */
+interface Side extends Rotation {
+  readonly strategy: PreviewedPool['strategy'];
+  /** Null if its table costs too much to build. */
+  readonly balancer: Balancer | null;
+  /** By backend id. */
+  readonly shares: Map<string, number>;
 }
 
+function sideOf(rotation: Pick<Side, 'backends' | 'strategy'>, isBuilt: boolean): Side {
+  const { backends, strategy } = rotation;
+  const balancer = isBuilt ? createBalancer(strategy, backends, seededRandom(0)) : null;
+  const exact = balancer?.shares?.();
+  const shares = exact ? new Map(backends.map(({ id }, i) => [id, exact[i] ?? 0])) : fairSharesOf(rotation);
+  return { backends, strategy, balancer, shares };
+}
+
+const rotationOf = (pool: PreviewedPool) => ({ backends: firstTierBackends(pool), strategy: pool.strategy });
+
 /** True if a request's backend is fixed, by its key or because all go to the same one. */
-function isPinned({ usesKey, isSettled }: Balancer): boolean {
-  return usesKey === true || isSettled === true;
+function isPinned({ balancer }: Side): boolean {
+  return balancer === null || balancer.usesKey === true || balancer.isSettled === true;
 }
 
 /**
@@ -67,67 +92,86 @@ function isPinned({ usesKey, isSettled }: Balancer): boolean {
  * together 1. Costs as much as building the balancer.
  */
 export function sharesOf(pool: PreviewedPool): Map<string, number> {
-  const exact = balancerOf(pool).shares?.();
-  return exact
-    ? new Map(firstTierBackends(pool).map(({ id }, i) => [id, exact[i] ?? 0]))
-    : fairSharesOf(pool);
+  return sideOf(rotationOf(pool), true).shares;
 }
 
 /** The shares by weight, or equal ones if the strategy ignores weights. */
-function fairSharesOf(pool: PreviewedPool): Map<string, number> {
-  const active = firstTierBackends(pool);
-  const weights = active.map(({ weight }) => (UNWEIGHTED.includes(pool.strategy.type) ? 1 : weight));
+function fairSharesOf({ backends, strategy }: Rotation): Map<string, number> {
+  const weights = backends.map(({ weight }) => (UNWEIGHTED.includes(strategy.type) ? 1 : weight));
   const total = weights.reduce((sum, weight) => sum + weight, 0);
-  return new Map(active.map(({ id }, i) => [id, (weights[i] ?? 0) / total]));
+  return new Map(backends.map(({ id }, i) => [id, (weights[i] ?? 0) / total]));
 }
 
-function maxShareOf(pool: PreviewedPool): number | null {
-  const fair = fairSharesOf(pool);
-  const ratios = [...sharesOf(pool)].map(([id, share]) => share / (fair.get(id) ?? share));
-  return ratios.length === 0 ? null : Math.max(...ratios);
+function maxShareOf(side: Side): number | null {
+  if (side.backends.length === 0) return null;
+  if (side.balancer === null) return estimatedMaxShare(side);
+  const fair = fairSharesOf(side);
+  return Math.max(...[...side.shares].map(([id, share]) => share / (fair.get(id) ?? share)));
 }
 
 /**
- * Share of the keys that a change moves to another backend. Measured with a fixed sample if both strategies pin the
- * same kind of key; 0 if neither pins keys; otherwise the chance that two independent choices differ. A pool that
- * gets its first backends moves nothing, one that loses all its backends moves everything.
+ * Share of the keys that a change moves to another backend: 0 if neither strategy pins keys, measured with a fixed
+ * sample if both have built tables for the same kind of key, and otherwise computed. A pool that gets its first
+ * backends moves nothing, one that loses all its backends moves everything.
  */
-export function keysMovedRatio(before: PreviewedPool, after: PreviewedPool): number {
-  const balancerBefore = balancerOf(before);
-  const balancerAfter = balancerOf(after);
-  const bothPin = isPinned(balancerBefore) && isPinned(balancerAfter);
-  if (!isPinned(balancerBefore) && !isPinned(balancerAfter)) return 0;
-  const sharesBefore = sharesOf(before);
-  if (sharesBefore.size === 0) return 0;
-
+function keysMovedRatio(before: Side, after: Side): number {
+  if (before === after || before.backends.length === 0 || !(isPinned(before) || isPinned(after))) return 0;
   const sameKeys = before.strategy.key.join() === after.strategy.key.join();
-  if (!(bothPin && sameKeys)) {
-    const sharesAfter = sharesOf(after);
-    let staying = 0;
-    for (const [id, share] of sharesBefore) staying += share * (sharesAfter.get(id) ?? 0);
-    return 1 - staying;
-  }
+  const hasTable = (side: Side) => side.balancer !== null && tableCost(side) > 0;
+  if (sameKeys && hasTable(before) && hasTable(after)) return sampledMovedRatio(before, after);
+  let independent = 0;
+  for (const [id, share] of before.shares) independent += share * (after.shares.get(id) ?? 0);
+  const sameRace = sameKeys ? sameRaceRatio(before, after) : 0;
+  const staying = (sameRace === 0 ? 0 : sameWinnerChance(before, after)) + (1 - sameRace) * independent;
+  // Errors of rounding must not look like moved keys.
+  return 1 - staying < 1e-9 ? 0 : 1 - staying;
+}
 
-  const idsBefore = firstTierBackends(before).map(({ id }) => id);
-  const idsAfter = firstTierBackends(after).map(({ id }) => id);
+function sampledMovedRatio(before: Side, after: Side): number {
+  const ownerOf = ({ backends, balancer }: Side, key: string) =>
+    backends[balancer?.first?.(key, IDLE) ?? -1]?.id;
   let moved = 0;
   for (let i = 0; i < SAMPLE_KEYS; i++) {
     const key = `sample ${i}`;
-    const from = idsBefore[balancerBefore.first?.(key, IDLE) ?? -1];
-    const to = idsAfter[balancerAfter.first?.(key, IDLE) ?? -1];
-    if (from !== to) moved++;
+    if (ownerOf(before, key) !== ownerOf(after, key)) moved++;
   }
   return moved / SAMPLE_KEYS;
 }
 
+/** The work that is left for one dry run, in the unit of `tableCost`. */
+export interface PreviewBudget {
+  left: number;
+}
+
+export const newPreviewBudget = (): PreviewBudget => ({ left: WORK_MAX });
+
 /** The result of a dry run for one pool. Null = the pool does not exist before, or after. */
-export function previewPool(before: PreviewedPool | null, after: PreviewedPool | null): PoolSharesPreview {
-  const maxShareBefore = before && maxShareOf(before);
-  const maxShareAfter = after && maxShareOf(after);
-  const gone = after ?? (before && { ...before, backends: [] });
+export function previewPool(
+  before: PreviewedPool | null,
+  after: PreviewedPool | null,
+  budget = newPreviewBudget(),
+): PoolSharesPreview {
+  const strategy = (before ?? after)?.strategy;
+  if (strategy === undefined) return { keysMovedRatio: 0, maxShareBefore: null, maxShareAfter: null };
+  const from = rotationOf(before ?? { strategy, backends: [] });
+  const to = rotationOf(after ?? { strategy, backends: [] });
+  const isUnchanged = definitionOf(from) === definitionOf(to);
+  const tablesCost = tableCost(from) + (isUnchanged ? 0 : tableCost(to));
+  const cost = tablesCost > 0 && !isUnchanged ? tablesCost + SAMPLE_KEYS : tablesCost;
+  // Unchanged pools leave half of the work to those that the change is about.
+  const isAffordable = cost === 0 || cost <= budget.left - (isUnchanged ? WORK_MAX / 2 : 0);
+  if (isAffordable) budget.left -= cost;
+  const sideBefore = sideOf(from, isAffordable || tableCost(from) === 0);
+  const sideAfter = isUnchanged ? sideBefore : sideOf(to, isAffordable || tableCost(to) === 0);
   return {
-    keysMovedRatio: before && gone ? keysMovedRatio(before, gone) : 0,
-    maxShareBefore,
-    maxShareAfter,
+    keysMovedRatio: keysMovedRatio(sideBefore, sideAfter),
+    maxShareBefore: maxShareOf(sideBefore),
+    maxShareAfter: maxShareOf(sideAfter),
+    ...(!isAffordable && { isEstimate: true }),
   };
+}
+
+function definitionOf({ backends, strategy }: Pick<Side, 'backends' | 'strategy'>): string {
+  const { type, key, maxShare, hashSeed } = strategy;
+  return JSON.stringify([type, key, maxShare, hashSeed, backends.map(({ id, weight }) => [id, weight])]);
 }

@@ -109,7 +109,7 @@ export function selectPinned(input: SelectionInput): Selection | null {
   return pinned.exclusive ? noBackend(input) : null;
 }
 
-/** O(1) while the first choice is healthy and there is one tier, otherwise O(n). */
+/** O(1) while the first choice is healthy and the states of the tiers are known, otherwise O(n). */
 export function selectBackend(input: SelectionInput): Selection {
   const { layers } = input;
   const ofPinned = selectPinned(input);

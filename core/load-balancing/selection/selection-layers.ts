@@ -15,9 +15,24 @@ export interface Tier {
   readonly balancer: Balancer;
 }
 
+export interface TierState {
+  readonly tier: Tier;
+  /** Share of the tier's active backends that is healthy, by weight, 0–1. 0 if there are none. */
+  readonly healthyRatio: number;
+  /** Share of the pool's traffic, 0–1; all tiers together have 1. */
+  readonly load: number;
+}
+
+export type KnownTierStates = WeakMap<readonly Tier[], readonly TierState[]>;
+
 export interface SelectionLayers {
   /** In order of preference. At least one, and each backend is in exactly one. */
   readonly tiers: readonly Tier[];
+  /**
+   * Where selection keeps the states of `tiers`. Its owner replaces it whenever the pool, a health status or an ejection
+   * changes. Default: they are computed for each selection.
+   */
+  readonly knownStates?: KnownTierStates | undefined;
   /** A tier keeps all traffic while its healthy share times this is 1 or more. */
   readonly overprovisioning: number;
   /** Most requests in flight at a backend, relative to the average; 0 = no bound. */

@@ -4,19 +4,11 @@
 // the parts are scaled up. Shares are by weight. The tier for a key is fixed by a hash of it, so when a tier loses
 // health, the same keys always leave it first.
 import { keyChance } from '../strategies/key-chance.ts';
-import type { SelectionLayers, Tier } from './selection-layers.ts';
+import type { SelectionLayers, Tier, TierState } from './selection-layers.ts';
 import { type SelectionInput, softSkipReason } from './skip-reasons.ts';
 
 /** Different from the strategies' seeds, so that each of them gets an even sample of the keys. */
 const TIER_SEED = 0x71e25;
-
-export interface TierState {
-  readonly tier: Tier;
-  /** Share of the tier's active backends that is healthy, by weight, 0–1. 0 if there are none. */
-  readonly healthyRatio: number;
-  /** Share of the pool's traffic, 0–1; all tiers together have 1. */
-  readonly load: number;
-}
 
 /** The share of each tier, in order. If no tier has any health, the first gets everything. O(tiers). */
 export function tierLoads(healthyRatios: readonly number[], overprovisioning: number): number[] {
@@ -33,8 +25,18 @@ export function tierLoads(healthyRatios: readonly number[], overprovisioning: nu
   });
 }
 
-/** O(backends). */
-export function tierStates(input: SelectionInput, layers: SelectionLayers): TierState[] {
+/** O(1) if they are known, otherwise O(backends). */
+export function tierStates(input: SelectionInput, layers: SelectionLayers): readonly TierState[] {
+  const { tiers, knownStates } = layers;
+  let states = knownStates?.get(tiers);
+  if (states === undefined) {
+    states = countTierStates(input, layers);
+    knownStates?.set(tiers, states);
+  }
+  return states;
+}
+
+function countTierStates(input: SelectionInput, layers: SelectionLayers): TierState[] {
   const { tiers, overprovisioning } = layers;
   const ratios = tiers.map((tier) => healthyRatio(input, tier));
   // If no tier is healthy, the first one with an active backend gets everything.
@@ -51,7 +53,7 @@ export function tierStates(input: SelectionInput, layers: SelectionLayers): Tier
   }));
 }
 
-/** The tier for this request first, then the others in order, for retries. O(backends) with several tiers. */
+/** The tier for this request first, then the others in order, for retries. O(tiers) if their states are known. */
 export function tiersInOrder(input: SelectionInput, layers: SelectionLayers): readonly Tier[] {
   const { tiers, hashSeed, random } = layers;
   if (tiers.length === 1) return tiers;

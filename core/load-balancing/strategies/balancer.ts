@@ -25,6 +25,8 @@ export interface BalancerParameters {
   /** Largest share that a backend may get, relative to the average, 1.01–2. Only for `consistent-hash`. */
   readonly maxShare: number;
   readonly hashSeed: number;
+  /** Where hashing strategies keep their tables (hash-tables.ts). Default: each balancer builds its own. */
+  readonly tables?: Map<string, unknown>;
 }
 
 export interface Balancer {

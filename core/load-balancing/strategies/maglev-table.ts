@@ -16,6 +16,14 @@ import type { EligibleBackend } from './eligible-backends.ts';
 const SIZES = [65_537, 524_287] as const;
 const ENTRIES_PER_BACKEND = 100;
 
+/** The number of entries for this many backends. */
+export function maglevSize(count: number): number {
+  const size = SIZES.find((prime) => prime >= ENTRIES_PER_BACKEND * count);
+  if (size === undefined)
+    throw new Error(`Cannot build a Maglev table of ${count} backends: the limit is 5,242`);
+  return size;
+}
+
 /**
  * For each entry, the position of its backend in `eligible`, which is sorted by id. Empty without backends; at most
  * 5,242 backends. Expected O(size · ln size), some milliseconds for the smaller size.
@@ -23,9 +31,7 @@ const ENTRIES_PER_BACKEND = 100;
 export function maglevTable(eligible: readonly EligibleBackend[], seed: number): Uint16Array {
   const count = eligible.length;
   if (count === 0) return new Uint16Array(0);
-  const size = SIZES.find((prime) => prime >= ENTRIES_PER_BACKEND * count);
-  if (size === undefined)
-    throw new Error(`Cannot build a Maglev table of ${count} backends: the limit is 5,242`);
+  const size = maglevSize(count);
 
   const table = new Uint16Array(size);
   // One bit for each entry that is taken, so that this most used data fits in the fastest cache.
@@ -64,7 +70,7 @@ export function maglevTable(eligible: readonly EligibleBackend[], seed: number):
   };
   for (let position = count - 1; position >= 0; position--) enlist(position);
 
-  let left: number = size;
+  let left = size;
   for (let round = 1; ; round++) {
     for (let position = heads[round]!; position >= 0; ) {
       const next = after[position]!;

@@ -4,6 +4,7 @@
 // light to have an entry.
 import type { BalancerFactory } from './balancer.ts';
 import { eligibleBackends, scoresByIndex } from './eligible-backends.ts';
+import { tableOf } from './hash-tables.ts';
 import { keyHasher } from './key-chance.ts';
 import { keyRace } from './key-race.ts';
 import { maglevTable } from './maglev-table.ts';
@@ -12,12 +13,16 @@ import { maglevTable } from './maglev-table.ts';
  * O(1) for a pick, plus O(length of the key) for the hash; O(n log n) if alternatives are needed. Score: 0 for the
  * owner of the key's entry, for the others their wait in the race; the lowest is first.
  */
-export const maglev: BalancerFactory = (backends, { hashSeed }, random) => {
+export const maglev: BalancerFactory = (backends, parameters, random) => {
+  const { hashSeed } = parameters;
   const eligible = eligibleBackends(backends);
-  const table = maglevTable(eligible, hashSeed);
+  const lookupTable = tableOf(parameters, eligible, () => maglevTable(eligible, hashSeed));
   const race = keyRace(eligible, hashSeed);
   const hashOf = keyHasher(hashSeed, random);
-  const locate = (hash: number): number => table[Math.floor((hash / 2 ** 32) * table.length)] ?? -1;
+  const locate = (hash: number): number => {
+    const table = lookupTable();
+    return table[Math.floor((hash / 2 ** 32) * table.length)] ?? -1;
+  };
   const indexOf = (position: number): number => eligible[position]?.index ?? -1;
 
   return {
@@ -41,6 +46,7 @@ export const maglev: BalancerFactory = (backends, { hashSeed }, random) => {
     },
     shares() {
       const shares = new Array<number>(backends.length).fill(0);
+      const table = lookupTable();
       for (const position of table)
         shares[indexOf(position)] = (shares[indexOf(position)] ?? 0) + 1 / table.length;
       return shares;

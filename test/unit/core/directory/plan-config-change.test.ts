@@ -93,6 +93,14 @@ describe('planning a change of the configuration', () => {
     });
   });
 
+  it('builds the hash tables of only some pools in a dry run', () => {
+    const pool = { ...POOL, strategy: { type: 'maglev' } };
+    const pools = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`p${i}`, pool]));
+    const result = plan(merge({ pools }), { dryRun: true });
+    const previews = result.type === 'dry-run' ? result.preview.pools : {};
+    expect([previews.p0?.isEstimate, previews.p19?.isEstimate]).toEqual([undefined, true]);
+  });
+
   it('notices a new countMax', () => {
     expect(accepted(merge({ shards: { countMax: 8 } })).hasNewCountMax).toBe(true);
     expect(accepted(NEW_BOUND).hasNewCountMax).toBe(false);

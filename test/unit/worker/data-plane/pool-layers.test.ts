@@ -4,9 +4,10 @@ import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
+import { tierStates } from '../../../../core/load-balancing/selection/tiers.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { HealthStatus } from '../../../../durable-objects/interfaces/directory.ts';
-import { chooseBackend } from '../../../../worker/data-plane/pools/choose-backend.ts';
+import { chooseBackend, selectionInput } from '../../../../worker/data-plane/pools/choose-backend.ts';
 import type { EdgeSnapshot } from '../../../../worker/isolate/edge-snapshot.ts';
 import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
@@ -58,8 +59,10 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
     for (let i = 0; i < picks; i++) if (choose(`192.0.2.${i}`) === id) own++;
     return own / picks;
   };
+  const inputNow = () =>
+    selectionInput({ snapshot, target, received: [], clientIp: '' }, poolNow(), [], clock.at);
   serve(pool);
-  return { clock, serve, choose, setHealth, shareOf, poolNow };
+  return { clock, serve, choose, setHealth, shareOf, poolNow, inputNow };
 }
 
 describe('slow start at an edge', () => {
@@ -298,5 +301,62 @@ describe('hot keys at an edge', () => {
   it('are spread over several backends if the pool enables that', () => {
     expect(sharesOf(edgeOf(pool(0)))).toEqual([1_000]);
     expect(Math.max(...sharesOf(edgeOf(pool(1.25))))).toBeLessThanOrEqual(0.3125 * 1_000 + 8);
+  });
+});
+
+describe('the shares of tiers', () => {
+  const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
+  const pool = (weight = 1) => ({
+    backends: ids.map((id, i) => backend(id, { priority: i % 2, weight: i === 0 ? weight : 1 })),
+    health,
+    outlier: { baseEjectionMs: 3_000 },
+  });
+  const statesOf = (edge: ReturnType<typeof edgeOf>, isRecounted = false) => {
+    const input = edge.inputNow();
+    if (!input.layers) throw new Error('The pool has no tiers');
+    return tierStates(input, isRecounted ? { ...input.layers, knownStates: undefined } : input.layers);
+  };
+
+  it('are kept while only requests and time pass', () => {
+    const edge = edgeOf(pool());
+    const { outliers } = edge.poolNow().state;
+    const until = outliers.eject('a', edge.clock.at);
+    const first = statesOf(edge);
+    edge.choose();
+    outliers.record('c', 'success', edge.clock.at, () => true);
+    edge.clock.at = until - 1;
+    expect(statesOf(edge)).toBe(first);
+    edge.clock.at = until;
+    expect(statesOf(edge)).not.toBe(first);
+  });
+
+  it('equal a recount after any sequence of changes', () => {
+    const random = seededRandom(7);
+    const below = (count: number) => Math.floor(random.next() * count);
+    const edge = edgeOf(pool());
+    const { outliers, reachability } = edge.poolNow().state;
+    const changes: ((id: string, nowMs: number) => unknown)[] = [
+      (id) => edge.setHealth(id, below(3) === 0 ? 'unhealthy' : 'healthy'),
+      (id, nowMs) => outliers.eject(id, nowMs),
+      (id, nowMs) => reachability.suspect(id, nowMs, () => true),
+      (id, nowMs) => reachability.extendSuspicion(id, nowMs),
+      (id, nowMs) => reachability.recordUnreachable(id, nowMs, () => true),
+      (id, nowMs) => reachability.recordReachable(id, nowMs),
+      () => edge.serve(pool(1 + below(3))),
+      () => (edge.clock.at += below(5_000)),
+      () => (edge.clock.at += below(5_000)),
+    ];
+    const seen = new Set<string>();
+    for (let step = 0; step < 1_500; step++) {
+      changes[below(changes.length)]?.(ids[below(ids.length)] ?? '', edge.clock.at);
+      const [kept, recounted] = [false, true].map((isRecounted) =>
+        statesOf(edge, isRecounted)
+          .map(({ healthyRatio, load }) => `${healthyRatio} ${load}`)
+          .join(),
+      );
+      expect(kept, `step ${step}`).toBe(recounted);
+      seen.add(kept ?? '');
+    }
+    expect(seen.size).toBeGreaterThan(20);
   });
 });

@@ -1,10 +1,13 @@
 // What a dry run predicts about shares and moved keys.
 import { describe, expect, it } from 'vitest';
 import {
+  newPreviewBudget,
   type PreviewedPool,
   previewPool,
   sharesOf,
 } from '../../../../../core/load-balancing/selection/preview-shares.ts';
+import { rendezvous } from '../../../../../core/load-balancing/strategies/rendezvous.ts';
+import { seededRandom } from '../../../../../core/random.ts';
 
 type Backends = PreviewedPool['backends'];
 type Strategy = PreviewedPool['strategy'];
@@ -144,5 +147,73 @@ describe('the preview of a change', () => {
     // The ring's arcs are nearly so long as they should be.
     expect(largest('consistent-hash')).toBeGreaterThan(1);
     expect(largest('consistent-hash')).toBeLessThan(1.06);
+  });
+});
+
+describe('a preview that may not build its tables', () => {
+  const uneven = (count: number, step: number): Backends =>
+    backends(count).map((one, i) => ({ ...one, weight: 1 + ((i * step) % 7) }));
+
+  it.each<[string, PreviewedPool, PreviewedPool]>([
+    ['a backend leaves', pool(backends(10)), pool(backends(9))],
+    ['weights and backends change', pool(uneven(12, 3)), pool(uneven(15, 2).slice(1))],
+    ['maxShare changes', pool(backends(10)), pool(backends(12), { maxShare: 1.15 })],
+    ['the seed changes', pool(backends(4)), pool(backends(4), { hashSeed: 1 })],
+    ['the strategy changes', pool(backends(4)), pool(backends(4), { type: 'maglev' })],
+    [
+      'a Maglev table changes',
+      pool(uneven(10, 3), { type: 'maglev' }),
+      pool(uneven(12, 3), { type: 'maglev' }),
+    ],
+    [
+      'a Maglev table grows',
+      pool(backends(655), { type: 'maglev' }),
+      pool(backends(656), { type: 'maglev' }),
+    ],
+  ])('is near the measured one if %s', (_name, before, after) => {
+    const measured = previewPool(before, after);
+    const estimated = previewPool(before, after, { left: 0 });
+    expect([measured.isEstimate, estimated.isEstimate]).toEqual([undefined, true]);
+    expect(Math.abs(estimated.keysMovedRatio - measured.keysMovedRatio)).toBeLessThan(0.02);
+    expect(Math.abs((estimated.maxShareAfter ?? 0) - (measured.maxShareAfter ?? 0))).toBeLessThan(0.04);
+  });
+
+  it('needs no sample for rendezvous hashing', () => {
+    const [before, after] = [uneven(12, 3), uneven(15, 2)];
+    const { strategy } = pool([], { type: 'rendezvous' });
+    const [from, to] = [before, after].map((list) => rendezvous(list, strategy, seededRandom(0)));
+    const idle = { inFlight: () => 0 };
+    const keys = Array.from({ length: 20_000 }, (_, i) => `key ${i}`);
+    const moved = keys.filter((key) => from?.first?.(key, idle) !== to?.first?.(key, idle));
+    const preview = previewPool(pool(before, strategy), pool(after, strategy), { left: 0 });
+    expect(preview.isEstimate).toBeUndefined();
+    expect(Math.abs(preview.keysMovedRatio - moved.length / keys.length)).toBeLessThan(0.015);
+  });
+
+  it.each<[string, PreviewedPool]>([
+    ['a small maxShare', pool(backends(600), { maxShare: 1.01 })],
+    ['many backends', pool(backends(5_000))],
+    ['unequal weights', pool(uneven(250, 3))],
+  ])('is what a ring with %s gets', (_name, large) => {
+    const reordered = { ...large, backends: large.backends.toReversed() };
+    expect(previewPool(null, large)).toMatchObject({
+      isEstimate: true,
+      keysMovedRatio: 0,
+      maxShareBefore: null,
+    });
+    expect(previewPool(large, reordered)).toMatchObject({ isEstimate: true, keysMovedRatio: 0 });
+    expect(previewPool(large, null)).toMatchObject({
+      isEstimate: true,
+      keysMovedRatio: 1,
+      maxShareAfter: null,
+    });
+  });
+
+  it('is what the last of many pools get, with work left for a changed one', () => {
+    const budget = newPreviewBudget();
+    const small = pool(backends(4), { type: 'maglev' });
+    const previews = Array.from({ length: 40 }, () => previewPool(small, small, budget));
+    expect([previews[0]?.isEstimate, previews.at(-1)?.isEstimate]).toEqual([undefined, true]);
+    expect(previewPool(pool(backends(4)), pool(backends(5)), budget).isEstimate).toBeUndefined();
   });
 });
