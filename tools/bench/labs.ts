@@ -11,6 +11,7 @@ import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
 import { type Lab, withOutput } from './define-lab.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
+import { largeConfigTable, runLargeConfig, TABLES } from './large-config/run-large-config.ts';
 import { withCostliest } from './live/costliest.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
 import { livePlots } from './live/live-plots.ts';
@@ -128,6 +129,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'proxied, hits in memory, key-value writes and reads: 1 KiB over 32 connections in a closed loop',
     ],
     run: withOutput(runProcesses, processesTable, processesPlots),
+  },
+  'large-config': {
+    summary: 'a hit on the last of 5,000 routes beside the first, and a pick among 2,000 backends beside 4',
+    notInQuick: 'it starts one product three times',
+    workloads: [
+      ...TABLES.map(({ name }) => `${name}: hits in memory over 32 connections, on plain workerd`),
+      'picks in two tiers, healthy and with a quarter of the backends ejected, in Node',
+    ],
+    run: withOutput(runLargeConfig, largeConfigTable, ({ numbers }) => [
+      goalsPlot('Large configurations', numbers),
+    ]),
   },
   stored: {
     summary:

@@ -75,7 +75,8 @@ export async function compare<Name extends string>(
     for (const contender of contenders) {
       bed.progress(`warming up: ${name}, ${contender.name}`);
       if (contender.setup) await requestOnce(contender.name, contender.setup);
-      await requestOnce(contender.name, contender.requestSpec);
+      // `fetch` cannot send another Host.
+      if (contender.requestSpec.host === undefined) await requestOnce(contender.name, contender.requestSpec);
       for (let i = 0; i < (contender.warmUps ?? 1); i++) {
         await closedLoad(bed, contender, connections[0] ?? 8, warmUpMs);
       }

@@ -4,6 +4,8 @@ import { type WireRequest, wireRequest } from './connection-pool.ts';
 
 export interface RequestSpec {
   readonly url: string;
+  /** The Host header. Default: the host of `url`. */
+  readonly host?: string;
   /** How many addresses the requests go to in turn: `url` with 0, 1, … after its path. Default: only `url`. */
   readonly addresses?: number;
   /** Each request has a query of its own, so that no cache has its response. */
@@ -35,8 +37,7 @@ export function pathByNumber(spec: RequestSpec): (n: number) => string {
 
 /** A round's nth request. Those that repeat are built once. */
 export function wireRequestByNumber(spec: RequestSpec): (n: number) => WireRequest {
-  const { url, method = 'GET', headers = {} } = spec;
-  const { host } = new URL(url);
+  const { url, host = new URL(url).host, method = 'GET', headers = {} } = spec;
   const body = bodyOf(spec);
   const requestTo = (path: string) => wireRequest(host, { method, path, headers, body });
   const pathOf = pathByNumber(spec);
