@@ -57,7 +57,7 @@ beforeAll(async () => {
 });
 afterAll(() => product.stop());
 
-/** A chat webhook that accepts every message but the first. */
+/** A chat webhook that keeps the alerts about route `dead`, and rejects the first. Other tests raise alerts too. */
 const messages: { readonly body: string; readonly signature: string }[] = [];
 const chat = createServer((request, response) => {
   let body = '';
@@ -65,8 +65,9 @@ const chat = createServer((request, response) => {
     body += chunk;
   });
   request.on('end', () => {
-    messages.push({ body, signature: String(request.headers['roundel-signature']) });
-    response.writeHead(messages.length === 1 ? 503 : 204).end();
+    const isKept = JSON.parse(body).subject === 'dead';
+    if (isKept) messages.push({ body, signature: String(request.headers['roundel-signature']) });
+    response.writeHead(isKept && messages.length === 1 ? 503 : 204).end();
   });
 });
 afterAll(() => chat.close());

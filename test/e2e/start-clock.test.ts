@@ -29,8 +29,12 @@ it.for([1, 3])('finishes a request in flight before it restarts %i processes', a
   held[0]?.end('done');
   expect(await response).toEqual({ status: 200, body: 'done' });
   await waitUntil(() => restarts() === processes);
-  await waitUntil(async () => (await events('clock-')).length > 0);
-  expect([...(await events('clock-')), ...(await events('process-'))]).toEqual(['clock-set-back clock']);
+  // Until the event is stored, only the processes that have received it list it, so one response is examined.
+  const listed = await waitUntil(async () => {
+    const found = (await events('')).filter((text) => /^(clock|process)-/.test(text));
+    return found.includes('clock-set-back clock') ? found : null;
+  });
+  expect(listed).toEqual(['clock-set-back clock']);
   expect((await call('/version')).body).toBe('one');
 });
 
