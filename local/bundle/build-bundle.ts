@@ -1,8 +1,8 @@
-// Bundles the Worker with wrangler, as a deployment would, and keeps the result until a source changes. It is not
-// minified, because plain workerd does not apply source maps to stack traces.
+// Bundles the Worker with wrangler, as a deployment would: minified, and with a source map. The result, which includes
+// the scripts that run beside the Worker, is kept until a source changes.
 import { spawn } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
-import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { repository } from '../support/repository.ts';
@@ -23,6 +23,8 @@ export interface BuildOptions {
   readonly entry?: string;
   /** Another wrangler.toml than the repository's own, relative to it. */
   readonly config?: string;
+  /** False for code that is processed further. */
+  readonly minify?: boolean;
   /** Where to build when the repository cannot be written. */
   readonly spareFolder?: string;
   readonly onBuild?: () => void;
@@ -32,11 +34,12 @@ export interface BuildOptions {
 export async function buildBundle({
   entry,
   config = 'wrangler.toml',
+  minify = true,
   spareFolder,
   onBuild,
 }: BuildOptions = {}): Promise<Bundle> {
   const main = entry ?? readWranglerConfig().main;
-  const name = digestOfSources(main, config);
+  const name = digestOfSources(main, config, minify);
   const shared = join(repository, '.roundel/build', name);
   const { builds, isOwnProject } = existsSync(shared)
     ? { builds: dirname(shared), isOwnProject: true }
@@ -51,7 +54,10 @@ export async function buildBundle({
     const project = isOwnProject ? repository : scratch;
     try {
       if (!isOwnProject) linkProject(repository, scratch);
-      await runWrangler({ project, scratch, main, config, outdir: unfinished });
+      await runWrangler({ project, scratch, main, config, minify, outdir: unfinished });
+      // Only here, since esbuild takes long to load.
+      const { writeScripts } = await import('./build-scripts.ts');
+      writeScripts(join(unfinished, 'processes'));
     } finally {
       rmSync(scratch, { recursive: true, force: true });
     }
@@ -70,17 +76,24 @@ export async function buildBundle({
   return { folder, modules: [mainModule, ...others], built };
 }
 
-function digestOfSources(main: string, config: string): string {
-  const folders = ['core', 'runtime', 'worker', 'durable-objects', 'dashboard'];
+function digestOfSources(main: string, config: string, minify: boolean): string {
+  const folders = ['core', 'runtime', 'worker', 'durable-objects', 'dashboard', 'local/bundle'];
   if (!folders.includes(main.split('/')[0] ?? '')) folders.push(dirname(main));
-  const files = folders.flatMap((name) =>
-    globSync(`${name}/**/*.{ts,tsx,js,css,html,svg,wasm,json}`, { cwd: repository }),
-  );
-  const hash = createHash('sha256').update(main);
-  for (const file of [config, 'package-lock.json', ...files.sort()]) {
+  const hash = createHash('sha256').update(`${main}\0${minify}`);
+  for (const file of [config, 'package-lock.json', ...folders.flatMap(sourcesIn).sort()]) {
     hash.update(`\0${file}\0`).update(readFileSync(join(repository, file)));
   }
   return hash.digest('hex').slice(0, 32);
+}
+
+/** Several times faster than `globSync`, and like it without hidden files, such as those of editors. */
+function sourcesIn(folder: string): string[] {
+  return readdirSync(join(repository, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = `${folder}/${entry.name}`;
+    if (entry.name.startsWith('.')) return [];
+    if (entry.isDirectory()) return sourcesIn(path);
+    return /\.(tsx?|js|css|html|svg|wasm|json)$/.test(path) ? [path] : [];
+  });
 }
 
 interface WranglerRun {
@@ -89,13 +102,14 @@ interface WranglerRun {
   readonly scratch: string;
   readonly main: string;
   readonly config: string;
+  readonly minify: boolean;
   readonly outdir: string;
 }
 
-async function runWrangler({ project, scratch, main, config, outdir }: WranglerRun): Promise<void> {
+async function runWrangler({ project, scratch, main, config, minify, outdir }: WranglerRun): Promise<void> {
   const wrangler = join(repository, 'node_modules/wrangler/bin/wrangler.js');
   const args = [wrangler, 'deploy', main, '--config', join(project, config), '--dry-run', '--outdir', outdir];
-  const child = spawn(process.execPath, [...args, '--minify=false'], {
+  const child = spawn(process.execPath, [...args, `--minify=${minify}`], {
     cwd: project,
     stdio: ['ignore', 'pipe', 'pipe'],
     // No telemetry and no prompts: the bundle is built on this machine alone.

@@ -1,5 +1,7 @@
 // Bundles with esbuild the three helper scripts that self-hosted workerd runs beside the main Worker, each into one
 // string for workerd's configuration.
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { buildSync, stop } from 'esbuild';
 import { repository } from '../support/repository.ts';
 
@@ -32,4 +34,11 @@ export function buildScripts(): ProcessScripts {
   void stop();
   const [gateway = '', elsewhere = '', connections = ''] = outputFiles.map(({ text }) => text);
   return { gateway, elsewhere, connections };
+}
+
+/** Writes each as NAME.js into a new folder. */
+export function writeScripts(folder: string): void {
+  mkdirSync(folder);
+  for (const [name, script] of Object.entries(buildScripts()))
+    writeFileSync(join(folder, `${name}.js`), script);
 }

@@ -19,9 +19,9 @@ export async function findBundle(options: BuildOptions): Promise<Bundle> {
   return buildBundle(options);
 }
 
-export async function processScripts(): Promise<ProcessScripts> {
-  if (!isPackage) return (await import('./build-scripts.ts')).buildScripts();
-  const read = (name: keyof ProcessScripts) =>
-    readFileSync(join(repository, `dist/processes/${name}.js`), 'utf8');
+/** Those that were built with `bundle`, by default with the product's own. */
+export async function processScripts(bundle?: Pick<Bundle, 'folder'>): Promise<ProcessScripts> {
+  const built = isPackage ? join(repository, 'dist') : (bundle ?? (await findBundle({}))).folder;
+  const read = (name: keyof ProcessScripts) => readFileSync(join(built, `processes/${name}.js`), 'utf8');
   return { gateway: read('gateway'), elsewhere: read('elsewhere'), connections: read('connections') };
 }

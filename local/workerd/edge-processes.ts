@@ -42,9 +42,6 @@ export interface ProcessesInput {
 /** The file name is stable, so that a socket left in the state directory by any release is removed. */
 const GATEWAY_SOCKET = 'door';
 
-/** A clone builds them, and a start with a configuration needs them twice. */
-let foundScripts: Promise<ProcessScripts> | undefined;
-
 export class EdgeProcesses {
   readonly #input: ProcessesInput;
   readonly #folder: string | null;
@@ -52,6 +49,7 @@ export class EdgeProcesses {
   readonly #starting = new Set<Promise<RunningWorkerd>>();
   /** The sockets of the process that was the first to open the shared port. */
   #firstSockets: Promise<readonly SharedSocket[]> | null = null;
+  #scripts: Promise<ProcessScripts> | undefined;
   #ports: readonly number[];
   #redisPort: number | undefined;
 
@@ -104,15 +102,14 @@ export class EdgeProcesses {
     const isPortShared = !isPrivate && roles.filter((other) => other !== 'objects').length > 1;
     const hasRedis = process === 0 && this.#redisPort !== undefined;
     const configFile = process === 0 ? state.configFile : `${state.configFile}.${process}`;
-    foundScripts ??= processScripts();
-    const scripts = await foundScripts;
+    this.#scripts ??= processScripts(config.bundle);
+    const scripts = await this.#scripts;
     const multiProcess = this.#multiProcessConfig(process, role, scripts);
     let shared: readonly SharedSocket[] = [];
-    // Last: until the process runs, this one would take the connections.
     const redis = hasRedis ? await this.#openRedisSocket() : undefined;
     try {
       if (isPortShared) shared = await this.#openSockets();
-      // Opened here too, since the guard needs them for a drain.
+      // Opened here too, since a drain needs them.
       else if (!isPrivate && this.#ports.length === 1)
         shared = await openExclusiveSockets(host, this.#ports[0] ?? 0);
       overwriteFile(

@@ -5,6 +5,7 @@ import { NO_MAP } from '../../core/directory/refusals.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
+import { sourceFrames } from '../bundle/stack-traces.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { bracketed, type Control, callEdge, type EdgeResponse, reachable } from './call-edge.ts';
@@ -146,6 +147,7 @@ async function startProcesses(
   await files.check();
   const wrangler = readWranglerConfig();
   const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
+  const withSources = sourceFrames(bundle);
   const processes = await EdgeProcesses.create({
     roles,
     state,
@@ -164,7 +166,7 @@ async function startProcesses(
       diskAddress: options.diskAddress,
     },
     onLine: (line) => {
-      if (!files.scanLine(line)) onLine(line);
+      if (!files.scanLine(line)) onLine(withSources(line));
     },
   });
   const prefix = variables.ROUNDEL_PREFIX || '/_roundel';

@@ -6,7 +6,7 @@ import { basename, join, posix } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
-import { buildScripts } from '../../local/bundle/build-scripts.ts';
+import { writeScripts } from '../../local/bundle/build-scripts.ts';
 import { repository } from '../../local/support/repository.ts';
 import { compactWorker } from './compact-worker.ts';
 import { librariesIn, licencesOf } from './licences.ts';
@@ -32,10 +32,7 @@ try {
   const programs = await makePrograms(unfinished);
   await makeTesting(join(unfinished, 'testing.js'));
   writeFileSync(join(unfinished, 'config.schema.json'), JSON.stringify(documentJsonSchema()));
-  mkdirSync(join(unfinished, 'processes'));
-  for (const [name, script] of Object.entries(buildScripts())) {
-    writeFileSync(join(unfinished, `processes/${name}.js`), script);
-  }
+  writeScripts(join(unfinished, 'processes'));
   writeFileSync(join(unfinished, 'licences.txt'), licencesOf(new Set([...worker, ...programs])));
   rmSync(dist, { recursive: true, force: true });
   renameSync(unfinished, dist);
@@ -48,7 +45,7 @@ try {
  * the names of the libraries in it.
  */
 async function makeWorker(folder: string): Promise<Set<string>> {
-  const { folder: built, modules } = await buildBundle({ entry: 'worker/library.ts' });
+  const { folder: built, modules } = await buildBundle({ entry: 'worker/library.ts', minify: false });
   mkdirSync(folder);
   const libraries = new Set<string>();
   for (const name of modules) {
@@ -123,8 +120,8 @@ async function makePrograms(folder: string): Promise<Set<string>> {
     minifyIdentifiers: true,
     keepNames: true,
     plugins: [WITHOUT_TRANSLATIONS],
-    // The first two are only used in clones of the repository. The others are optional additions to ws.
-    external: ['./build-bundle.ts', './build-scripts.ts', 'bufferutil', 'utf-8-validate'],
+    // The first is only used in clones of the repository. The others are optional additions to ws.
+    external: ['./build-bundle.ts', 'bufferutil', 'utf-8-validate'],
     // Libraries in CommonJS need `require`.
     banner: {
       js: "import { createRequire as requireOf } from 'node:module';\nconst require = requireOf(import.meta.url);",

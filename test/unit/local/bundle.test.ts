@@ -1,11 +1,15 @@
 // What the bundle contains, and what it runs before its first request. test/e2e/package.test.ts checks its size as deployed.
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { SourceMap } from 'node:module';
+import { dirname, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { VERSION } from '../../../core/version.ts';
 import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import { readSourceMap } from '../../../local/bundle/source-map.ts';
+import { sourceFrames } from '../../../local/bundle/stack-traces.ts';
+import { repository } from '../../../local/support/repository.ts';
 import { versionOfPackage } from '../../../local/support/version-of-package.ts';
-import { sourcesIn, startWork } from '../../../tools/bench/harness/start/start-work.ts';
+import { startWork } from '../../../tools/bench/harness/start/start-work.ts';
 
 const BUILD_TIMEOUT_MS = 120_000;
 
@@ -14,7 +18,7 @@ let sources: readonly string[] = [];
 beforeAll(async () => {
   const { folder, modules } = await buildBundle();
   file = join(folder, modules[0] ?? '');
-  sources = sourcesIn(readFileSync(file, 'utf8')).map(({ path }) => path);
+  sources = readSourceMap(file).paths;
 }, BUILD_TIMEOUT_MS);
 
 describe('the bundle', () => {
@@ -31,8 +35,61 @@ describe('the bundle', () => {
     expect(sources).not.toContain('node_modules/zod/v4/classic/from-json-schema.js');
   });
 
+  it('is minified', () => {
+    // Only without minifying does esbuild write a comment for each source file.
+    const text = readFileSync(file, 'utf8');
+    expect(text).toMatch(/^\/\/# sourceMappingURL=/m);
+    expect(text).not.toMatch(/^\/\/ worker\//m);
+  });
+
   it('knows the version of the package', () => {
     expect(VERSION).toBe(versionOfPackage());
+  });
+});
+
+describe('its source map', () => {
+  it('is read as Node reads it', () => {
+    const ours = readSourceMap(file);
+    const nodes = new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')));
+    let compared = 0;
+    for (const [line, text] of readFileSync(file, 'utf8').split('\n').entries()) {
+      for (let column = 0; column < text.length; column += 997) {
+        const entry = nodes.findEntry(line, column);
+        // Node goes back to earlier lines, which the format does not provide for.
+        if (!('generatedLine' in entry) || entry.generatedLine !== line) continue;
+        const found = ours.positionOf(line + 1, column + 1);
+        expect([join(repository, found?.path ?? ''), found?.line, found?.column]).toEqual([
+          resolve(dirname(file), entry.originalSource),
+          entry.originalLine + 1,
+          entry.originalColumn + 1,
+        ]);
+        compared++;
+      }
+    }
+    expect(compared).toBeGreaterThan(500);
+  });
+
+  it('turns the frames of stack traces into sources, and changes no other output', () => {
+    const message = 'roundel: a request failed in the edge';
+    const positionIn = (path: string) => {
+      const lines = readFileSync(path, 'utf8').split('\n');
+      const line = lines.findIndex((text) => text.includes(message));
+      // The quote before the text, counted from 1.
+      return `${line + 1}:${lines[line]?.indexOf(message)}`;
+    };
+    const source = 'worker/data-plane/handle-request.ts';
+    const minified = `index.js:${positionIn(file)}`;
+    const original = `${source}:${positionIn(join(repository, source))}`;
+    const rewrite = sourceFrames({ folder: dirname(file), modules: ['index.js', 'unmapped.js'] });
+    for (const frame of ['    at f (@)', '    at async O.fetch (@) {', '      at @,', '    at async @'])
+      expect(rewrite(frame.replace('@', minified))).toBe(frame.replace('@', original));
+    for (const other of [
+      `{"time":1,"userAgent":"    at f (${minified})"}`,
+      '    at f (connections.js:1:500)',
+      '    at f (unmapped.js:1:500)',
+      '    at f (index.js:999999:1)',
+    ])
+      expect(rewrite(other)).toBe(other);
   });
 });
 

@@ -2,7 +2,6 @@
 // minute.
 import { describe, expect, it } from 'vitest';
 import type { MeasuredStart } from '../../../../tools/bench/harness/start/measure-start.ts';
-import { sourcesIn } from '../../../../tools/bench/harness/start/start-work.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 import { figuresOf, numbersOf, type Round } from '../../../../tools/bench/startup/run-startup.ts';
 import { startupTable } from '../../../../tools/bench/startup/startup-report.ts';
@@ -30,22 +29,6 @@ describe('the figures of several starts', () => {
   it('miss the goal if the start takes more than 200 ms', () => {
     const [time] = numbersOf(ROUNDS);
     expect(time).toMatchObject({ measured: 250, goal: { relation: '≤', value: 200 }, met: false });
-  });
-});
-
-describe('the source files in a bundle', () => {
-  it('are found by the comments that the bundler writes, and by no others', () => {
-    const bundle = [
-      '// core/a.ts',
-      'f(); // core/b.ts',
-      '  // core/c.ts',
-      '// of core/d.ts',
-      '// x/@y/e-f.mjs',
-    ];
-    expect(sourcesIn(bundle.join('\n'))).toEqual([
-      { at: 0, path: 'core/a.ts' },
-      { at: bundle.join('\n').indexOf('// x'), path: 'x/@y/e-f.mjs' },
-    ]);
   });
 });
 

@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { readSourceMap } from '../../../../local/bundle/source-map.ts';
 
 export interface StartWork {
   readonly calls: number;
@@ -15,25 +16,19 @@ interface Called {
   readonly calls: number;
 }
 
-/** `file` is a module that wrangler has built without minifying. Starts a Node process. */
+/** `file` is a module that wrangler has built, with its source map. Starts a Node process. */
 export function startWork(file: string): StartWork {
   const program = fileURLToPath(new URL('list-calls.ts', import.meta.url));
   const output = execFileSync(process.execPath, [program, file], { encoding: 'utf8', maxBuffer: 2 ** 26 });
-  const sources = sourcesIn(readFileSync(file, 'utf8'));
+  const sources = readSourceMap(file);
+  const lineStarts = [0, ...[...readFileSync(file, 'utf8').matchAll(/\n/g)].map(({ index }) => index + 1)];
   const bySource = new Map<string, number>();
   let calls = 0;
   for (const called of JSON.parse(output) as Called[]) {
-    const source = sources.findLast(({ at }) => at <= called.at)?.path ?? '';
+    const line = lineStarts.findLastIndex((at) => at <= called.at);
+    const source = sources.positionOf(line + 1, called.at - (lineStarts[line] ?? 0) + 1)?.path ?? '';
     bySource.set(source, (bySource.get(source) ?? 0) + called.calls);
     calls += called.calls;
   }
   return { calls, callsBySource: new Map([...bySource].sort((a, b) => b[1] - a[1])) };
-}
-
-/** The bundler writes the name of each source file above the code from it. */
-export function sourcesIn(bundle: string): { readonly at: number; readonly path: string }[] {
-  return [...bundle.matchAll(/^\/\/ ((?:[\w@.-]+\/)+[\w@.-]+\.\w+)$/gm)].map((match) => ({
-    at: match.index,
-    path: match[1] ?? '',
-  }));
 }
