@@ -1,49 +1,40 @@
-// A watchdog process beside each workerd. It kills workerd if the supervisor dies, and during a drain it refuses new
-// connections, which workerd would leave waiting. Its arguments are workerd's PID and the descriptors of its listening
-// sockets. The supervisor announces a drain by writing the port of workerd's canary socket to standard input, whose end
-// means that the supervisor is gone.
-import { spawnSync } from 'node:child_process';
-import { connect, createServer } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
+// The guard: one watchdog process for all workerds of a starter (guard.ts), which kills them if the starter dies. Its
+// standard input has a line "+PID" for each one that starts and "-PID" for each that has exited, and ends with the
+// starter. It also sends back every socket that it is sent.
+import module from 'node:module';
+import type { Socket } from 'node:net';
 import { commandOf } from './process-table.ts';
-
-const CANARY_POLL_MS = 20;
-
-const pid = Number(process.argv[2]);
-const listeners = process.argv.slice(3).map(Number);
 
 // systemd signals every process of a service.
 for (const signal of ['SIGTERM', 'SIGHUP', 'SIGUSR2']) process.on(signal, () => {});
 
-// A draining workerd stops accepting, but each of its connections keeps the listener open (`HttpListener` in its
-// server.c++). New clients would wait in the accept queue for the whole drain instead of failing over.
-process.stdin.once('data', async (canaryPort) => {
-  const resetting = listeners.map((fd) => ({
-    fd,
-    server: createServer((socket) => socket.on('error', () => {}).resetAndDestroy()).listen({ fd }),
-  }));
-  if (process.platform !== 'linux') return;
-  // workerd exits if `accept` fails, so it must have stopped calling it.
-  while (!(await isRefused(Number(String(canaryPort))))) await pause(CANARY_POLL_MS);
-  for (const { fd, server } of resetting) if (stopListening(fd)) server.close();
+const guarded = new Set<number>();
+let unfinishedLine = '';
+
+process.stdin.setEncoding('utf8').on('data', (data: string) => {
+  const lines = (unfinishedLine + data).split('\n');
+  unfinishedLine = lines.pop() ?? '';
+  for (const change of lines.map(Number)) {
+    if (change > 0) guarded.add(change);
+    else guarded.delete(-change);
+  }
 });
-
-/** On Linux, `shutdown(fd, SHUT_RD)` ends listening for all who hold the socket. Node cannot call it. */
-function stopListening(fd: number): boolean {
-  const script = 'open(S, "<&=3") && shutdown(S, 0) or exit 1';
-  return spawnSync('perl', ['-e', script], { stdio: ['ignore', 'ignore', 'ignore', fd] }).status === 0;
-}
-
-function isRefused(port: number): Promise<boolean> {
-  const socket = connect(port, '127.0.0.1');
-  return new Promise<boolean>((resolve) => {
-    socket.on('connect', () => resolve(false));
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED'));
-  }).finally(() => socket.destroy());
-}
 
 process.stdin.on('close', () => {
-  // The PID may have been reused by now.
-  if (commandOf(pid)?.includes('workerd')) process.kill(pid, 'SIGKILL');
+  for (const pid of guarded) {
+    try {
+      // The PID may have been reused by now.
+      if (commandOf(pid)?.includes('workerd')) process.kill(pid, 'SIGKILL');
+    } catch {
+      // It has just exited, and the others must still be killed.
+    }
+  }
   process.exit();
 });
+
+process.on('message', (message, handle) => {
+  process.send?.(message, handle as Socket, {}, () => (handle as { close(): void } | undefined)?.close());
+});
+
+// Node would write its compile cache at exit, and a guard is usually killed. Node 20 has none.
+module.flushCompileCache?.();

@@ -5,8 +5,9 @@ import { createRequire } from 'node:module';
 import type { Readable } from 'node:stream';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { isCorruptionLine } from '../../core/events/corruption-line.ts';
-import { programFile } from '../support/repository.ts';
 import { exitReason } from './exit-reason.ts';
+import { guardWorkerd } from './guard.ts';
+import { refuseConnections } from './refuse-connections.ts';
 import type { SharedSocket } from './shared-port.ts';
 import { CANARY_SOCKET, REDIS_SOCKET, socketName } from './workerd-config.ts';
 
@@ -30,7 +31,7 @@ export interface RunOptions {
   readonly configFile: string;
   /** How many of them listen where clients connect. */
   readonly edges: number;
-  /** Sockets that are open already, by their names in the configuration. */
+  /** Sockets that are open already, by their names in the configuration. They are closed when it exits. */
   readonly inherited?: Readonly<Record<string, SharedSocket>>;
   /** The state directory's lock, which must last as long as any workerd uses the directory. */
   readonly lockFd?: number | null;
@@ -51,8 +52,7 @@ const IGNORING_SIGNALS = existsSync('/bin/sh')
   ? ['/bin/sh', '-c', 'trap "" INT HUP USR2; exec "$@"', 'sh']
   : [];
 
-const FIRST_FREE_FD = 3;
-const CONTROL_FD = FIRST_FREE_FD;
+const CONTROL_FD = 3;
 const STOP_TIMEOUT_MS = 1_000;
 const OUTPUT_CHARACTERS_MAX = 4_000;
 const OUTPUT_LINES_MAX = 100;
@@ -76,14 +76,11 @@ export async function runWorkerd({
     stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore'],
     env: { ...process.env, ...environment },
   });
-  const guardArgs = [child.pid, ...handed.map((_, i) => FIRST_FREE_FD + i)].map(String);
-  const guard = spawn(process.execPath, [programFile('local/workerd/guard-workerd.ts'), ...guardArgs], {
-    stdio: ['pipe', 'ignore', 'ignore', ...handed.map(([, { fd }]) => fd)],
-    detached: true,
-  });
-  guard.stdin?.on('error', () => {});
-  const guardExited = new Promise((resolve) => guard.on('exit', resolve).on('error', resolve));
-  for (const [, socket] of handed) void socket.close();
+  guardWorkerd(child);
+  const closeSockets = () => {
+    for (const [, socket] of handed) void socket.close();
+  };
+  child.on('error', closeSockets).on('exit', closeSockets);
   let output: string[] = [];
   const listen = (stream: Readable | null) =>
     eachLine(stream, (line) => {
@@ -98,10 +95,7 @@ export async function runWorkerd({
   process.once('exit', kill);
   const exited = new Promise<string>((resolve) => {
     child.on('error', (error) => resolve(error.message));
-    child.on('close', () => {
-      process.off('exit', kill);
-      guard.kill('SIGKILL');
-    });
+    child.on('close', () => process.off('exit', kill));
     child.on('close', (code, signal) => resolve(exitReason(code, signal, output)));
   });
 
@@ -117,8 +111,7 @@ export async function runWorkerd({
   }
   const end = async (signal: NodeJS.Signals) => {
     child.kill(signal);
-    // The ports are free only when both have exited.
-    await Promise.all([exited, guardExited]);
+    await exited;
   };
   return {
     pid: child.pid ?? 0,
@@ -126,7 +119,7 @@ export async function runWorkerd({
     redisPort: listening[edges + 1] ?? null,
     exited,
     drain() {
-      guard.stdin?.write(String(listening[edges]));
+      void refuseConnections(Object.values(inherited), listening[edges] ?? 0);
       return end('SIGTERM');
     },
     async stop() {

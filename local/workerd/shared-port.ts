@@ -1,17 +1,44 @@
 // Lets several workerd processes listen on one port with SO_REUSEPORT: each has a socket of its own there, and the
 // kernel gives every new connection to one of them. Only Node can open such sockets; workerd inherits them.
 import { lookup } from 'node:dns/promises';
-import { createServer, type Server } from 'node:net';
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import { type SocketHandle, withoutAccepting } from './guard.ts';
 
 /** The kernel caps it at its own maximum. Node's default of 511 drops connections in a spike. */
 const BACKLOG = 65_535;
 
-export interface SharedSocket {
+/** A listening socket on which this process accepts nothing: connections wait for the workerd that inherits it. */
+export class SharedSocket {
   readonly port: number;
-  /** For the process that takes the socket over. */
   readonly fd: number;
-  /** Call it synchronously after spawning that process: this one must not accept connections. */
-  close(): Promise<void>;
+  #owner: Pick<SocketHandle, 'close'>;
+  #isResetting = false;
+  #closed: Promise<void> | null = null;
+
+  constructor(port: number, handle: SocketHandle) {
+    this.port = port;
+    this.fd = handle.fd;
+    this.#owner = handle;
+  }
+
+  get isOpen(): boolean {
+    return this.#closed === null;
+  }
+
+  /** Accepts connections until `close`, and resets them. */
+  resetConnections(): void {
+    if (!this.isOpen || this.#isResetting) return;
+    this.#isResetting = true;
+    this.#owner = createServer((socket) => socket.on('error', () => {}).resetAndDestroy())
+      .on('error', () => {})
+      .listen(this.#owner);
+  }
+
+  /** A second call does nothing. */
+  close(): Promise<void> {
+    this.#closed ??= new Promise((resolve) => this.#owner.close(() => resolve()));
+    return this.#closed;
+  }
 }
 
 /**
@@ -37,13 +64,20 @@ async function openAll(
     const found = await lookup(host, { all: true });
     for (const address of new Set(found.map(({ address }) => address))) {
       let wanted = opened[0]?.port ?? port;
-      if (isFirst) {
-        const alone = await openSocket(address, wanted, false);
-        wanted = alone.port;
-        // Not awaited: nobody else should have the time to open one in between.
-        void alone.close();
-      }
-      opened.push(await openSocket(address, wanted, reusePort));
+      const handle = await withoutAccepting(async () => {
+        if (isFirst) {
+          const alone = await listen(address, wanted, false);
+          wanted = portOf(alone);
+          // Not awaited: nobody else should have the time to open one in between.
+          alone.close();
+        }
+        const server = await listen(address, wanted, reusePort);
+        wanted = portOf(server);
+        return server;
+      });
+      opened.push(new SharedSocket(wanted, handle));
+      if (!(handle.fd >= 0))
+        throw new Error('This version of Node does not expose the descriptor of a socket');
     }
     return opened;
   } catch (error) {
@@ -52,41 +86,26 @@ async function openAll(
   }
 }
 
-function openSocket(host: string, port: number, reusePort: boolean): Promise<SharedSocket> {
+function listen(host: string, port: number, reusePort: boolean): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer((connection) => connection.destroy());
     server.once('error', reject);
-    server.listen({ host, port, reusePort, backlog: BACKLOG }, () => {
-      const address = server.address();
-      const fd = descriptorOf(server);
-      if (fd === null || address === null || typeof address === 'string') {
-        server.close();
-        reject(new Error('This version of Node does not expose the descriptor of a socket'));
-        return;
-      }
-      resolve({ port: address.port, fd, close: () => closed(server) });
-    });
+    server.listen({ host, port, reusePort, backlog: BACKLOG }, () => resolve(server));
   });
 }
 
-const closed = (server: Server): Promise<void> => new Promise((resolve) => server.close(() => resolve()));
-
-/** No function of Node's gives it. */
-function descriptorOf(server: Server): number | null {
-  const { _handle: handle } = server as unknown as { readonly _handle?: { readonly fd?: number } };
-  return handle?.fd !== undefined && handle.fd >= 0 ? handle.fd : null;
-}
+const portOf = (server: Server): number => (server.address() as AddressInfo).port;
 
 /** False on macOS and Windows, and with a Node older than 22.12, which takes no notice of `reusePort`. */
 export async function canSharePorts(): Promise<boolean> {
-  const opened: SharedSocket[] = [];
+  let first: Server | undefined;
   try {
-    opened.push(await openSocket('127.0.0.1', 0, true));
-    opened.push(await openSocket('127.0.0.1', opened[0]?.port ?? 0, true));
+    first = await listen('127.0.0.1', 0, true);
+    (await listen('127.0.0.1', portOf(first), true)).close();
     return true;
   } catch {
     return false;
   } finally {
-    for (const socket of opened) void socket.close();
+    first?.close();
   }
 }

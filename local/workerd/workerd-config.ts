@@ -63,7 +63,7 @@ export interface EdgeNetwork {
 const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=8'];
 
 export const REDIS_SOCKET = 'redis';
-/** Serves nothing. With no connection to keep it open, it closes when workerd stops accepting (guard-workerd.ts). */
+/** Serves nothing. With no connection to keep it open, it closes when workerd stops accepting (refuse-connections.ts). */
 export const CANARY_SOCKET = 'canary';
 /** `address`: a host may have several. */
 export const socketName = (edge: number, address = 0): string =>

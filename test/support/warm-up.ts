@@ -8,7 +8,7 @@ import { CLOUDFLARE_ENTRY } from './bundles.ts';
 
 export async function setup({ config: { env } }: TestProject): Promise<void> {
   await buildBundle(env.ROUNDEL_TEST_WORLD === 'cloudflare' ? { entry: CLOUDFLARE_ENTRY } : {});
-  // Node writes its compile cache at exit, and a guard is always killed. Without a process to guard, it exits at once.
+  // Without a starter, a guard exits at once.
   spawnSync(process.execPath, [programFile('local/workerd/guard-workerd.ts')], {
     env: { ...process.env, ...env },
   });

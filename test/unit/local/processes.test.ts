@@ -1,6 +1,8 @@
 // Several processes on one port: which does what, and where that is not possible.
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -9,7 +11,11 @@ import { processesToRun } from '../../../local/start/processes-to-run.ts';
 import { rolesOf, socketFolder } from '../../../local/workerd/edge-processes.ts';
 import type { MultiProcessConfig } from '../../../local/workerd/multi-process-config.ts';
 import { isRunning } from '../../../local/workerd/process-table.ts';
-import { canSharePorts, openSharedSockets } from '../../../local/workerd/shared-port.ts';
+import {
+  canSharePorts,
+  openExclusiveSockets,
+  openSharedSockets,
+} from '../../../local/workerd/shared-port.ts';
 import { openStateFolder } from '../../../local/workerd/state-folder.ts';
 import { workerdConfig } from '../../../local/workerd/workerd-config.ts';
 import { onlyIf } from '../../support/only-if.ts';
@@ -64,6 +70,19 @@ describe('the number of processes', () => {
     expect(processes).toBeGreaterThanOrEqual(1);
     expect(processes).toBeLessThanOrEqual(availableParallelism() === 2 ? 3 : availableParallelism());
   });
+});
+
+it('leaves connections to a socket waiting, until it is told to reset them', async () => {
+  const [socket] = await openExclusiveSockets('127.0.0.1', 0);
+  const client = connect(socket?.port ?? 0, '127.0.0.1');
+  const ending = new Promise((resolve) => client.on('error', resolve).on('end', resolve).resume());
+  await once(client, 'connect');
+  // Opening another takes a round trip to the guard, in which a server would have accepted the connection and closed it.
+  const others = await openExclusiveSockets('127.0.0.1', 0);
+  expect(client.readyState).toBe('open');
+  socket?.resetConnections();
+  expect(await ending).toMatchObject({ code: 'ECONNRESET' });
+  await Promise.all([socket, ...others].map((one) => one?.close()));
 });
 
 it(

@@ -1,0 +1,87 @@
+// The starter's side of the guard process (guard-workerd.ts). There is one for all workerds. It is started when it is
+// first needed, and replaced if it dies.
+import { type ChildProcess, type SendHandle, spawn } from 'node:child_process';
+import type { Server, Socket } from 'node:net';
+import { programFile } from '../support/repository.ts';
+
+/** Node's own object for a socket, without a server that accepts its connections. No public function gives it. */
+export interface SocketHandle {
+  readonly fd: number;
+  close(callback?: () => void): void;
+}
+
+/** A guard that cannot start must not be tried in a tight loop. */
+const REPLACE_AFTER_MS = 1_000;
+
+const guarded = new Set<number>();
+let guard: ChildProcess | null = null;
+
+/** Returns the guard, after starting it if there is none. It does not keep this process alive. */
+export function startGuard(): ChildProcess {
+  if (guard !== null) return guard;
+  const child = spawn(process.execPath, [programFile('local/workerd/guard-workerd.ts')], {
+    stdio: ['pipe', 'ignore', 'ignore', 'ipc'],
+    // It must survive a SIGKILL to the starter's process group.
+    detached: true,
+  });
+  guard = child;
+  // At an orderly exit, each workerd is killed by the code that started it.
+  const kill = () => child.kill('SIGKILL');
+  process.once('exit', kill);
+  const replace = () => {
+    if (guard !== child) return;
+    guard = null;
+    process.off('exit', kill);
+    setTimeout(() => guarded.size > 0 && startGuard(), REPLACE_AFTER_MS).unref();
+  };
+  child.on('error', replace).on('exit', replace);
+  child.stdin?.on('error', () => {});
+  for (const pid of guarded) child.stdin?.write(`+${pid}\n`);
+  child.unref();
+  child.channel?.unref();
+  (child.stdin as Socket | null)?.unref();
+  return child;
+}
+
+/** From now until it exits, `workerd` is killed if this process dies. */
+export function guardWorkerd(workerd: ChildProcess): void {
+  const { pid } = workerd;
+  if (pid === undefined) return;
+  guarded.add(pid);
+  startGuard().stdin?.write(`+${pid}\n`);
+  workerd.once('exit', () => {
+    guarded.delete(pid);
+    guard?.stdin?.write(`-${pid}\n`);
+  });
+}
+
+let lastTurn: Promise<unknown> = Promise.resolve();
+
+/**
+ * Returns the socket of the server that `listen` opens, still listening, but with nobody accepting its connections. A
+ * Node server cannot stop accepting without closing, whereas a socket that arrives from another process is idle. So the
+ * socket is sent to the guard and back.
+ */
+export function withoutAccepting(listen: () => Promise<Server>): Promise<SocketHandle> {
+  // One at a time: Node would delay a second socket until the first has arrived, and its server would accept meanwhile.
+  const turn = lastTurn.then(async () => sendAndReceive(await listen()));
+  lastTurn = turn.catch(() => {});
+  return turn;
+}
+
+function sendAndReceive(server: Server): Promise<SocketHandle> {
+  const child = startGuard();
+  return new Promise((resolve, reject) => {
+    const settle = (_message?: unknown, handle?: unknown) => {
+      child.off('message', settle).off('exit', fail).off('error', fail).unref();
+      if (handle) resolve(handle as SocketHandle);
+      else reject(new Error('the guard process has failed'));
+    };
+    const fail = () => settle();
+    child.on('message', settle).on('exit', fail).on('error', fail).ref();
+    const { _handle: handle } = server as unknown as { readonly _handle: SendHandle };
+    // Without descriptors left, the guard has no channel, and reports an error.
+    if (child.connected) child.send('socket', handle, () => server.close());
+    else server.close();
+  });
+}
