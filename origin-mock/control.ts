@@ -3,11 +3,12 @@ import { type IRequest, IttyRouter } from 'itty-router';
 import type { Ledger, LedgerFilter } from './ledger.ts';
 import { jsonReply, type Reply, textReply } from './reply.ts';
 import type { ArrivedRequest } from './routes.ts';
-import type { ScriptRegistry } from './script-registry.ts';
+import type { Script } from './schema.ts';
+import type { ScriptList } from './script-list.ts';
 
 interface Controlled {
   readonly name: string;
-  readonly scripts: ScriptRegistry;
+  readonly scripts: ScriptList;
   readonly ledger: Ledger;
 }
 
@@ -18,16 +19,15 @@ const router = IttyRouter<ControlRequest, [Controlled]>({ base: '/__origin' });
 router
   .get('/', (_, { name }) => jsonReply(200, { name }))
   .get('/scripts', (_, { scripts }) => jsonReply(200, scripts.list()))
-  .put('/scripts', ({ sent }, { scripts }) => {
-    const list = scriptsIn(sent);
+  .put('/scripts', async ({ sent }, { scripts }) => {
     // The whole list is checked first, so that a wrong list leaves the old one in place.
-    scripts.check(...list);
+    const list = await scriptsIn(sent);
     scripts.clear();
     scripts.add(...list);
     return jsonReply(200, scripts.list());
   })
-  .post('/scripts', ({ sent }, { scripts }) => {
-    scripts.add(...scriptsIn(sent));
+  .post('/scripts', async ({ sent }, { scripts }) => {
+    scripts.add(...(await scriptsIn(sent)));
     return jsonReply(200, scripts.list());
   })
   .delete('/scripts', (_, { scripts }) => {
@@ -45,9 +45,11 @@ router
   })
   .all('*', () => textReply(404, 'Below /__origin there are scripts, ledger and ledger/wire\n'));
 
-function scriptsIn(sent: string): unknown[] {
+async function scriptsIn(sent: string): Promise<Script[]> {
+  // Only here: the schema doubles the start-up time of an origin, and those of the demo rarely get a script.
+  const { parseScript } = await import('./script.ts');
   const value: unknown = JSON.parse(sent);
-  return Array.isArray(value) ? value : [value];
+  return (Array.isArray(value) ? value : [value]).map(parseScript);
 }
 
 function filterOf(query: ControlRequest['query']): LedgerFilter {

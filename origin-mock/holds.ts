@@ -1,6 +1,6 @@
 // Holds responses back until a test releases them, so that the test decides the order of events, not the machine's
 // speed.
-import { covers } from './script-registry.ts';
+import { covers } from './script-list.ts';
 
 export interface HoldOptions {
   /** Method and path, as in a script. Default: all requests. */

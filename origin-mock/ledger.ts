@@ -1,6 +1,6 @@
 // Records every request that an origin received, as it arrived, for tests to read, filter and clear.
 import type { FieldLine } from './reply.ts';
-import { covers } from './script-registry.ts';
+import { covers } from './script-list.ts';
 
 export interface LedgerEntry {
   readonly id: number;

@@ -1,6 +1,9 @@
 // The command line of a scripted origin: `node origin-mock/server.ts --port 9001 --name a`.
+import module from 'node:module';
 import { Command, InvalidArgumentError } from 'commander';
-import { startOrigin } from './start-origin.ts';
+import { assembleOrigin } from './assemble-origin.ts';
+import { ScriptList } from './script-list.ts';
+import { serveOrigin } from './serve-origin.ts';
 
 function portNumber(text: string): number {
   const port = Number(text);
@@ -29,13 +32,16 @@ const options = program.opts<{
   seed: number;
 }>();
 try {
-  const { url, controlUrl, port } = await startOrigin(options);
+  const origin = assembleOrigin(options.name, new ScriptList(options.seed, () => performance.now()));
+  const { url, controlUrl, port } = await serveOrigin(origin, options);
   // If another program started it, it reports to that program and ends with it.
   if (process.send) {
     process.on('disconnect', () => process.exit(0));
     // Ctrl-C reaches every process of the terminal, but the program that started this one decides the order in which
     // they end.
     process.on('SIGINT', () => {});
+    // Node would write its compile cache at exit, and that program kills this one. Node 20 has none.
+    module.flushCompileCache?.();
     process.send({ type: 'listening', port });
   } else {
     console.log(`origin ${options.name} listens on ${url} (scripts and ledger: ${controlUrl}/__origin )`);
