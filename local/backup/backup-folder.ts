@@ -4,10 +4,11 @@
 import { once } from 'node:events';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
-import { createServer, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { BACKUP_FILE, PARTIAL, withoutPartial } from '../../core/backup/backup-files.ts';
+import { createServer } from '../support/http.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { socketFolder } from '../workerd/edge-processes.ts';
 

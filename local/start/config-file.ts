@@ -5,8 +5,8 @@ import { asSavedVersion, readDocument } from '../../core/config/read-document.ts
 import type { Config } from '../../core/config/schema/schema.ts';
 import { redactionErrors } from '../../core/config/secrets.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
-import { readNamedFile, UnreadableFile } from '../support/named-file.ts';
 import { StartError } from '../support/start-error.ts';
+import { configBytes } from './config-bytes.ts';
 
 export interface ConfigFile {
   /** As its author wrote it. */
@@ -15,14 +15,11 @@ export interface ConfigFile {
 }
 
 /** Throws a StartError that names every bad field. @param path resolved @param name for the message */
-export function configFile(path: string, name: string): ConfigFile {
-  let bytes: Uint8Array;
-  try {
-    bytes = readNamedFile(path);
-  } catch (error) {
-    if (!(error instanceof UnreadableFile)) throw error;
-    throw new StartError(`Cannot read the configuration ${name}: ${error.message}`);
-  }
+export const configFile = (path: string, name: string): ConfigFile =>
+  checkedConfig(configBytes(path, name), name);
+
+/** The same for content that has been read. */
+export function checkedConfig(bytes: Uint8Array, name: string): ConfigFile {
   const refuse = (why: string) => new StartError(`Cannot use the configuration ${name}: ${why}`);
   const read = readDocument(bytes);
   if (read.type === 'unreadable') throw refuse(`it ${read.why}`);

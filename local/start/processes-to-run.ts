@@ -1,6 +1,7 @@
 // Chooses the number of workerd processes for a self-hosted server: `--processes`, or what suits the machine's cores
 // and memory. It falls back to one where processes cannot share a port.
 import { availableParallelism, totalmem } from 'node:os';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { clientOf } from '../workerd/call-edge.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 import { canSharePorts } from '../workerd/shared-port.ts';
@@ -50,16 +51,14 @@ function thisMachine(): Machine {
   };
 }
 
-/**
- * True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. False also
- * if the configuration cannot be read.
- */
+/** True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. */
+export const setsConcurrencyLimit = ({ pools = {} }: ConfigDocument): boolean =>
+  Object.values(pools).some(({ backends = [] }) => backends.some(({ maxInFlight = 0 }) => maxInFlight > 0));
+
+/** The same for the current configuration, which the API may have changed. False if it cannot be read. */
 export async function hasConcurrencyLimit({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
   const current = await clientOf(control)
     .config()
     .catch(() => null);
-  const pools = current?.config.pools ?? {};
-  return Object.values(pools).some(({ backends = [] }) =>
-    backends.some(({ maxInFlight = 0 }) => maxInFlight > 0),
-  );
+  return current !== null && setsConcurrencyLimit(current.config);
 }

@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import type { Control } from '../workerd/call-edge.ts';
-import { adoptionOf, readConfigFile } from './initial-config.ts';
+import { adoptionOf, rereadConfigFile } from './initial-config.ts';
 
 const RETRY_MS = 250;
 
@@ -28,7 +28,7 @@ export async function reloadConfig({
   // The read token sees events, and a validation error may quote a secret.
   let reason = 'the file is unreadable or invalid';
   try {
-    const adopt = adoptionOf(readConfigFile(path, '/'), statePath, notify);
+    const adopt = adoptionOf(await rereadConfigFile(path), statePath, notify);
     reason = 'the edge rejected it';
     await adopt?.(withRetries(control, notify));
     notify(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);

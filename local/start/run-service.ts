@@ -3,6 +3,7 @@
 // drains and stops on signals.
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import module from 'node:module';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
@@ -18,6 +19,7 @@ import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { bracketed, type Control, clientOf } from '../workerd/call-edge.ts';
 import { rolesOf } from '../workerd/edge-processes.ts';
+import { startGuard } from '../workerd/guard.ts';
 import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
@@ -25,13 +27,13 @@ import { openAccessLog } from './access-log.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
 import { EventPrinter } from './event-printer.ts';
 import {
-  adoptionOf,
   dropMarkerIfStateMayBeEmpty,
   type InitialConfig,
   readConfigFile,
+  uploadsAtStart,
 } from './initial-config.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
-import { hasConcurrencyLimit, processesToRun } from './processes-to-run.ts';
+import { hasConcurrencyLimit, processesToRun, setsConcurrencyLimit } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
 import { readDevVars, secretsOf } from './secrets.ts';
 import { handleSignals } from './signals.ts';
@@ -117,6 +119,8 @@ async function start(options: StartOptions): Promise<void> {
     })),
   ]);
   checkDescriptorLimit(notify);
+  // Early, since the first workerd waits for it.
+  startGuard();
   const backups =
     options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
   undo.push(() => backups?.close());
@@ -139,6 +143,7 @@ async function start(options: StartOptions): Promise<void> {
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
   const processes = await processesToRun(options.processes, notify);
   dropMarkerIfStateMayBeEmpty(state);
+  const uploads = uploadsAtStart(config, state, notify);
   const serving: ServeOptions = {
     state,
     host: options.host,
@@ -154,22 +159,32 @@ async function start(options: StartOptions): Promise<void> {
       if (accessLog && isAccessLine(line)) accessLog.write(line);
       else log(line);
     },
-    roles: rolesOf(processes),
     backupsSocket: backups?.socket,
     diskAddress: disk.address,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
-    prepare: config && adoptionOf(config, state.path, notify),
     onBuild: () => notify('bundling the Worker (once after every change) …'),
   };
-  let edge = await serveEdge(serving);
-  if (options.processes === null && processes > 1 && (await hasConcurrencyLimit(edge))) {
+  const serve = (isLimited: boolean, prepare: ServeOptions['prepare'] = null) =>
+    serveEdge({ ...serving, roles: rolesOf(isLimited ? 1 : processes), prepare });
+  const mayLimit = options.processes === null && processes > 1;
+  // The file is usually what the edge serves, so that the processes need not be started a second time.
+  const expectsLimit = mayLimit && file !== null && setsConcurrencyLimit(JSON.parse(file.text));
+  let edge = await serve(expectsLimit, uploads.before);
+  const isOutdated = await uploads.after?.(edge.control).catch(async (error: unknown) => {
+    await edge.workerd.stop();
+    throw error;
+  });
+  const isLimited = mayLimit && (await hasConcurrencyLimit(edge));
+  if (isLimited) {
     notify(
       'running one process: the configuration sets a concurrency limit ' +
         '(maxInFlight), which each process would count separately',
     );
+  }
+  if (isOutdated || isLimited !== expectsLimit) {
     await edge.workerd.stop();
-    edge = await serveEdge({ ...serving, roles: rolesOf(1), prepare: null });
+    edge = await serve(isLimited);
   }
   const events = new EventPoster(edge);
   connectEvents(events);
@@ -215,6 +230,8 @@ async function start(options: StartOptions): Promise<void> {
     },
     hint: `roundel: for details and next steps, run ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
   }).start();
+  // Node would write its compile cache only at an orderly exit. Node 20 has none.
+  module.flushCompileCache?.();
 }
 
 const publicUrl = (edge: ServedEdge, host: string) =>

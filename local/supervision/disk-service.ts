@@ -3,8 +3,8 @@
 // full disk may have no space for a Unix socket.
 import { once } from 'node:events';
 import { statfs } from 'node:fs/promises';
-import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { createServer } from '../support/http.ts';
 import { sentenceOf } from '../support/start-error.ts';
 
 export interface MeasuredDisk {

@@ -1,7 +1,8 @@
 // The supervisor's liveness check of one workerd process (worker/processes/heartbeat.ts), which also carries the
 // announcement of a drain. Each heartbeat request stays open until the next gets a response: after a SIGTERM to the
 // whole process group workerd accepts no connection, so an open request is the only way in.
-import { type ClientRequest, type RequestOptions, request } from 'node:http';
+import type { ClientRequest, RequestOptions } from 'node:http';
+import { request } from '../support/http.ts';
 
 export type HeartbeatResult = 'responded' | 'refused' | 'silent';
 

@@ -1,7 +1,7 @@
 // The HTTP client by which the self-hosted supervisor calls the Worker's admin API on this machine. Unlike `fetch`, it
 // can set any Host header and use a Unix socket.
-import { request } from 'node:http';
 import { ApiClient, type Reply } from '../../worker/api/client.ts';
+import { request } from '../support/http.ts';
 
 export interface EdgeAddress {
   readonly host: string;

@@ -101,6 +101,7 @@ async function makePrograms(folder: string): Promise<Set<string>> {
     absWorkingDir: repository,
     entryPoints: [
       'local/cli.ts',
+      'local/start/check-config.ts',
       'local/workerd/guard-workerd.ts',
       'origin-mock/server.ts',
       'tools/bench/roundel-bench.ts',

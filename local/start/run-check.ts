@@ -1,0 +1,47 @@
+// Validates a configuration file in a short-lived process (check-config.ts), and returns it as plain JSON. The
+// supervisor would never get back the memory of the schema, not even from a thread.
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { text as textOf } from 'node:stream/consumers';
+import { programFile } from '../support/repository.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
+import type { CheckResult } from './check-config.ts';
+import { configBytes } from './config-bytes.ts';
+
+const PROGRAM = programFile('local/start/check-config.ts');
+/** A signal to the process group must not end the check. */
+const OPTIONS = { detached: true, maxBuffer: Number.POSITIVE_INFINITY };
+
+/** Throws a StartError. `path` is absolute. */
+export function checkedText(path: string): string {
+  const input = configBytes(path, path);
+  const { error, status, signal, stdout } = spawnSync(process.execPath, [PROGRAM, path], {
+    ...OPTIONS,
+    input,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  if (error) throw failure(path, error);
+  return resultOf(path, status, signal, String(stdout));
+}
+
+/** Rejects with a StartError. */
+export async function checkedTextLater(path: string): Promise<string> {
+  const input = configBytes(path, path);
+  const child = spawn(process.execPath, [PROGRAM, path], { ...OPTIONS, stdio: ['pipe', 'pipe', 'inherit'] });
+  await once(child, 'spawn').catch((error: unknown) => {
+    throw failure(path, error);
+  });
+  child.stdin.on('error', () => {}).end(input);
+  const [output, [status, signal]] = await Promise.all([textOf(child.stdout), once(child, 'close')]);
+  return resultOf(path, status, signal, output);
+}
+
+function resultOf(path: string, status: number | null, signal: string | null, output: string): string {
+  if (status !== 0) throw failure(path, new Error(`the check ended with ${signal ?? `status ${status}`}`));
+  const result = JSON.parse(output) as CheckResult;
+  if ('refusal' in result) throw new StartError(result.refusal);
+  return result.text;
+}
+
+const failure = (path: string, error: unknown): StartError =>
+  new StartError(`Cannot check the configuration ${path}: ${sentenceOf(error)}`);
