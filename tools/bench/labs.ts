@@ -45,6 +45,7 @@ import {
 } from './resilience/run-resilience.ts';
 import { addResizeOptions, type ResizeFlags, resizeTable, runResize } from './resize/run-resize.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
+import { runService, serviceTable } from './startup/run-service.ts';
 import { runStartup } from './startup/run-startup.ts';
 import { startupPlots, startupTable } from './startup/startup-report.ts';
 import { runStored, storedTable } from './stored/run-stored.ts';
@@ -162,6 +163,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
       backupTable,
       ({ numbers }) => [goalsPlot('Backup', numbers)],
     ),
+  },
+  service: {
+    summary:
+      'CPU time until the first response and idle memory of a self-hosted server, in a clone and as a package',
+    notInQuick: 'it builds the package, and starts the product again and again',
+    workloads: ['first starts and restarts with one and three processes, and the demo; one request each'],
+    run: withOutput(runService, serviceTable, ({ numbers }) => [goalsPlot('Self-hosted service', numbers)]),
   },
   startup: {
     summary: 'CPU time and size of the bundle before its first request, on plain workerd',
