@@ -1,6 +1,6 @@
-// Decides which alerts an edge sends to webhooks itself while the Telemetry object, which normally sends them, cannot.
-// It covers only events of the self-hosted supervisor, such as a full disk, and announces only the beginning of an
-// incident.
+// Decides which alerts an edge sends to webhooks itself instead of the Telemetry object: after a call to that object has
+// failed, and at once for a full disk, which the object cannot write to. It covers only events of the self-hosted
+// supervisor, and announces only the beginning of an incident.
 
 import type { HostEvent } from '../events/event.ts';
 import {

@@ -1,5 +1,6 @@
-// While a restore is unfinished, a marker entry holds its id. This lets it resume although the deployment has entries,
-// keeps other restores out, and stops the status and exports from treating partial data as complete.
+// While a restore into an empty deployment is unfinished, a marker entry holds its id. This lets it resume although the
+// deployment has entries, keeps other restores out, and stops the status and exports from treating partial data as
+// complete.
 import { readRows } from '../replication/state/overlay.ts';
 import type { ReplicaState } from '../replication/state/replica-state.ts';
 import type { ReplicaStore } from '../replication/state/store.ts';

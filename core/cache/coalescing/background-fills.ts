@@ -4,7 +4,7 @@
 
 /** After a fetch failed or its response was not stored, the next one waits this long. */
 export const RETRY_DELAY_MS = 10_000;
-const FETCH_TIMEOUT_MS = 60_000;
+const CLAIM_TTL_MS = 60_000;
 const KEYS_MAX = 1_000;
 
 export class BackgroundFills {
@@ -15,7 +15,7 @@ export class BackgroundFills {
   begin(key: string, nowMs: number): boolean {
     for (const [other, until] of this.#byKey) if (until <= nowMs) this.#byKey.delete(other);
     if (this.#byKey.has(key) || this.#byKey.size >= KEYS_MAX) return false;
-    this.#byKey.set(key, nowMs + FETCH_TIMEOUT_MS);
+    this.#byKey.set(key, nowMs + CLAIM_TTL_MS);
     return true;
   }
 
