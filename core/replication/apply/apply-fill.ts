@@ -49,11 +49,17 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
   return { type: 'filled' };
 }
 
-/** Whether the fill replaces, or joins, a response that edges may still hold copies of. */
+/**
+ * Whether the fill replaces, or joins, a response that edges may still hold copies of. The copies of a purged response
+ * ended with the purge. Recording its refill too would push other changes off the list, and so invalidate all copies.
+ */
 function affectsCachedCopies(step: Step, { t }: ApplyPoint, siblings: readonly RowHead[]): boolean {
   const [first] = siblings;
   if (first === undefined) return false;
-  return readRows(step.state.overlay, step.store, first.key).some((row) => mayBeCopied(step, row, t));
+  const { overlay } = step.state;
+  return readRows(overlay, step.store, first.key).some(
+    (row) => mayBeCopied(step, row, t) && visibilityOf(overlay, step.store, row, t).type !== 'purged',
+  );
 }
 
 function rejectionReason(

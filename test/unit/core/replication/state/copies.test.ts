@@ -83,6 +83,20 @@ describe('copies may be wrong', () => {
     expect(changes(solo, () => refill(solo, 'c 1000'))).toBe(false);
   });
 
+  it.each([
+    ['hard', false, false],
+    ['soft', true, true],
+  ])(
+    'a refill after a %s purge is a change only if the old response was still usable',
+    (_, soft, isChange) => {
+      const solo = group();
+      refill(solo, 'a 100000');
+      solo.command({ type: 'purge', selector: { type: 'all' }, soft });
+      expect(changes(solo, () => refill(solo, 'b 100000'))).toBe(isChange);
+      expect(changes(solo, () => refill(solo, 'c 100000'))).toBe(true);
+    },
+  );
+
   it('copies may be wrong after an eviction', () => {
     const solo = new Solo({ limits: { freshMsOf, httpBytesMax: 1 } });
     expect(
