@@ -166,8 +166,8 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
 
   it('counts what is not cacheable, and gives each reason with its header and remedy', async () => {
     await open('cache');
-    // Of the route's 36 requests, only the 17 for the product are cacheable.
-    await expect.poll(() => numbersOf('Routes', 'site'), POLL).toEqual([36, 44.4, 52.8]);
+    // Of the route's 36 requests, 17 are for the cacheable product. A 500 is a failure, and has no reason.
+    await expect.poll(() => numbersOf('Routes', 'site'), POLL).toEqual([36, 44.4, 50]);
     const byUrl = (name: string) =>
       section('Why not cached, by URL')
         .getByRole('listitem')
