@@ -203,7 +203,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     run: withOutput(runStreams, streamsTable, streamsPlots),
   },
   overload: {
-    summary: 'origin fetches, failures and memory under spikes and faults, beside nginx, on plain workerd',
+    summary: 'origin fetches, failures and memory under spikes and faults, beside nginx and Varnish',
     notInQuick: 'it fills its caches first',
     addOptions: addOverloadOptions,
     workloads: OVERLOADS.map(({ name, summary }) => `${name.padEnd(13)} ${summary}`),

@@ -16,6 +16,7 @@ export interface ClosedResult {
   /** Requests without a complete 2xx response. */
   readonly failures: number;
   readonly bodyBytes: number;
+  readonly slowestMs: number;
   readonly elapsedMs: number;
   /**
    * The processor time of this process per request. It must be far below the time of a request; otherwise the load
@@ -28,7 +29,7 @@ export async function closedRound(options: ClosedRoundOptions): Promise<ClosedRe
   const { url, connections, ms, requests = Infinity } = options;
   const requestOf = wireRequestByNumber(options);
   const pool = new ConnectionPool(url, connections);
-  const counts = { requests: 0, failures: 0, bodyBytes: 0 };
+  const counts = { requests: 0, failures: 0, bodyBytes: 0, slowestMs: 0 };
   let next = 0;
   const startedAt = performance.now();
   const cpu = process.cpuUsage();
@@ -36,8 +37,10 @@ export async function closedRound(options: ClosedRoundOptions): Promise<ClosedRe
   const connection = () =>
     new Promise<void>((resolve) => {
       const sendNext = (): void => {
+        const sentAt = performance.now();
         pool.send(requestOf(next++), (status, bodyBytes) => {
           counts.requests++;
+          counts.slowestMs = Math.max(counts.slowestMs, performance.now() - sentAt);
           counts.bodyBytes += bodyBytes;
           const isGood = status !== null && status >= 200 && status <= 299;
           if (!isGood) counts.failures++;

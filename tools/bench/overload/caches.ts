@@ -2,7 +2,7 @@
 
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
-import { nginx } from '../harness/neighbours/recipes.ts';
+import { nginx, varnish } from '../harness/neighbours/recipes.ts';
 import { childrenRunning } from '../harness/process-usage.ts';
 
 export interface Cache {
@@ -10,6 +10,8 @@ export interface Cache {
   /** The serving processes. Roundel's first one runs the Durable Objects. */
   readonly pids: readonly number[];
   readonly api?: EdgeProcess['api'];
+  /** Absent if the cache has no such command. */
+  purgeAll?(): Promise<unknown>;
   /** Sends SIGTERM, and waits for the exit. */
   stop(): Promise<void>;
 }
@@ -28,13 +30,13 @@ export const ROUNDEL: Contender = {
     };
     const edge = await startEdgeProcess({ config, processes });
     const pids = childrenRunning(edge.pid, 'workerd\0serve');
-    if (pids.length > 0) return { ...edge, pids };
+    if (pids.length > 0) return { ...edge, pids, purgeAll: () => edge.api.purge({ all: true }) };
     await edge.stop();
     return { name: 'roundel', reason: "the lab needs Linux's /proc" };
   },
 };
 
-const NGINX: Contender = {
+export const NGINX: Contender = {
   name: 'nginx',
   async start(origin) {
     const started = await startNeighbour(nginx, { proxied: [origin], cached: origin });
@@ -43,4 +45,16 @@ const NGINX: Contender = {
   },
 };
 
-export const CONTENDERS = [ROUNDEL, NGINX];
+export const VARNISH: Contender = {
+  name: 'varnish',
+  async start(origin) {
+    const started = await startNeighbour(varnish, { proxied: [origin], cached: origin });
+    if ('reason' in started) return started;
+    const url = started.urls.get('cache') ?? '';
+    // The manager process only supervises the one that serves.
+    const pids = childrenRunning(started.pid, 'varnishd');
+    return { url, pids, purgeAll: () => fetch(url, { method: 'BAN' }), stop: started.stop };
+  },
+};
+
+export const CONTENDERS = [ROUNDEL, NGINX, VARNISH];

@@ -6,7 +6,7 @@ import { onTestbed } from '../harness/testbed.ts';
 import type { NumberRow } from '../report/number-row.ts';
 import { environmentText, numbersTable } from '../report/numbers-table.ts';
 import { namedList } from '../support/list-options.ts';
-import { CONTENDERS, type Contender, ROUNDEL } from './caches.ts';
+import { CONTENDERS, type Contender, NGINX, ROUNDEL } from './caches.ts';
 import { SCENARIOS, type Scenario, type ScenarioContext } from './scenarios.ts';
 
 export interface OverloadFlags {
@@ -27,7 +27,7 @@ export function addOverloadOptions(command: Command): void {
     )
     .option(
       '--contender <list>',
-      'which of: roundel,nginx (default: both)',
+      'which of: roundel,nginx,varnish (default: all)',
       namedList('contender', CONTENDERS),
     );
 }
@@ -42,8 +42,8 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
     };
     const numbers: NumberRow[] = [];
     const skipped = new Set<string>();
-    for (const { name, processes, isRoundelOnly, run } of scenarios) {
-      for (const contender of contenders.filter((one) => one === ROUNDEL || !isRoundelOnly)) {
+    for (const { name, processes, peers = [NGINX], run } of scenarios) {
+      for (const contender of contenders.filter((one) => one === ROUNDEL || peers.includes(one))) {
         const label = `${name}, ${contender.name}`;
         bed.progress(label);
         const cache = await contender.start(url, processes);

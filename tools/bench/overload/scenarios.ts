@@ -6,7 +6,7 @@ import { residentBytes, watchMemory } from '../harness/process-usage.ts';
 import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { until } from '../support/until.ts';
-import type { Cache } from './caches.ts';
+import { type Cache, type Contender, VARNISH } from './caches.ts';
 
 export interface ScenarioContext {
   readonly cache: Cache;
@@ -20,7 +20,8 @@ export interface Scenario {
   readonly name: string;
   readonly summary: string;
   readonly processes: number;
-  readonly isRoundelOnly?: boolean;
+  /** The caches that run it beside Roundel. The default is nginx. */
+  readonly peers?: readonly Contender[];
   run(context: ScenarioContext): Promise<NumberRow[]>;
 }
 
@@ -105,11 +106,12 @@ async function purgeAll(context: ScenarioContext): Promise<NumberRow[]> {
   const pages = await fill(context, 20_000, 2_000);
   const [round] = await Promise.all([
     context.load({ ...pages, connections: 2_000, ms: 20_000 }),
-    sleep(3_000).then(() => context.cache.api?.purge({ all: true })),
+    sleep(3_000).then(() => context.cache.purgeAll?.()),
   ]);
   return [
     row('origin fetches for each page', round.fetches / pages.addresses, '×', '≤', 1.1),
     row('failed requests', round.failures, 'count', '≤', 0),
+    row('longest response time', round.slowestMs, 'ms'),
     row('throughput', perSecond([round]), '/s'),
     row('memory', memoryOf(context.cache), 'bytes', '≤', 1.2e9),
   ];
@@ -202,7 +204,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'purge-all',
     summary: '2,000 pages of 20 KB are purged under 2,000 connections',
     processes: 2,
-    isRoundelOnly: true,
+    peers: [VARNISH],
     run: purgeAll,
   },
   // Of three processes, the first serves no clients.
@@ -210,7 +212,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'paused',
     summary: 'one URL, 500 connections, objects paused for 15 s',
     processes: 3,
-    isRoundelOnly: true,
+    peers: [],
     run: paused,
   },
   { name: 'large-misses', summary: '8 concurrent misses of 24 MiB', processes: 1, run: largeMisses },
@@ -220,7 +222,7 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'drain',
     summary: 'SIGTERM during 20 requests of 3 s',
     processes: 2,
-    isRoundelOnly: true,
+    peers: [],
     run: drain,
   },
 ];

@@ -276,6 +276,7 @@ describe('the closed loop, which sends the next request after each response', ()
 const closedTurn = (perSecond: number, more: Partial<ClosedTurn> = {}): ClosedTurn => ({
   requests: 1_000,
   failures: 0,
+  slowestMs: 10,
   perSecond,
   cpuMicros: 100,
   loadCpuMicros: 10,

@@ -74,7 +74,7 @@ ${servers.join('\n')}
   },
 };
 
-/** A cache in memory, with its default settings and any number of threads. */
+/** A cache in memory, with its default settings and any number of threads. The method BAN purges everything. */
 export const varnish: Recipe = {
   name: 'varnish',
   command: 'varnishd',
@@ -83,7 +83,15 @@ export const varnish: Recipe = {
   prepare(folder, ports, { cached }) {
     const { hostname, port } = new URL(cached);
     const file = join(folder, 'lab.vcl');
-    writeFileSync(file, `vcl 4.1;\nbackend origin { .host = "${hostname}"; .port = "${port}"; }\n`);
+    writeFileSync(
+      file,
+      `vcl 4.1;
+backend origin { .host = "${hostname}"; .port = "${port}"; }
+sub vcl_recv {
+  if (req.method == "BAN") { ban("obj.status != 0"); return (synth(200)); }
+}
+`,
+    );
     const address = `127.0.0.1:${ports.get('cache')}`;
     return ['-F', '-j', 'none', '-n', join(folder, 'work'), '-a', address, '-f', file, '-s', 'malloc,64m'];
   },
