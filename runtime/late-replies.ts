@@ -1,9 +1,6 @@
 // Accepts late replies from replicas whose attempt has timed out, while the next replica is being called. Without this,
 // calls to a shard that needs a little longer than one attempt, because it is busy or far away, would never succeed.
-import { type Background, within } from './waiting.ts';
-
-/** The reply may be delivered by another request, so the waiting request polls for it with its own timer. */
-const POLL_INTERVAL_MS = 20;
+import type { Background } from './waiting.ts';
 
 /** Holds the first late reply to the attempts of one operation. Each reply is either taken or discarded. */
 export class LateReplies<A> {
@@ -11,6 +8,7 @@ export class LateReplies<A> {
   readonly #discard: (unused: A) => void;
   #first: A | null = null;
   #isClosed = false;
+  #wake: (() => void) | null = null;
 
   constructor(background: Background, discard: (unused: A) => void) {
     this.#background = background;
@@ -20,6 +18,7 @@ export class LateReplies<A> {
   add(reply: A): void {
     if (this.#isClosed || this.#first !== null) this.#discard(reply);
     else this.#first = reply;
+    this.#wake?.();
   }
 
   /** Returns null if no reply has arrived. */
@@ -29,17 +28,22 @@ export class LateReplies<A> {
     return first;
   }
 
-  /** Resolves with the result of the current attempt, or with a late reply that arrives first. */
+  /**
+   * Resolves with the result of the current attempt, or with a late reply that arrives first. That may be delivered by
+   * another request, so `current` must time out by a timer of the waiting one.
+   */
   async race(current: Promise<A>): Promise<A> {
-    for (;;) {
-      const late = this.take();
-      if (late !== null) {
-        this.#background.waitUntil(current.then(this.#discard));
-        return late;
-      }
-      const reply = await within(current, POLL_INTERVAL_MS);
-      if (reply !== null) return reply;
+    if (this.#first === null) {
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      await Promise.race([current, woken]);
+      this.#wake = null;
     }
+    const late = this.take();
+    if (late === null) return current;
+    this.#background.waitUntil(current.then(this.#discard));
+    return late;
   }
 
   /** Call when the operation has ended. Unused and later replies are discarded. */

@@ -14,9 +14,22 @@ export interface GateLimits {
   readonly hasFallback: boolean;
   /** Overrides `WAIT_MAX_MS`. */
   readonly waitMaxMs?: number;
+  /** Admits more than `inFlightMax` calls, up to `callsMax`, while replies of the recent size fit into `bytesMax`. */
+  readonly smallReplies?: { readonly callsMax: number; readonly bytesMax: number };
 }
 
-export const LOOKUP_LIMITS: GateLimits = { inFlightMax: 128, queueMax: 2_048, hasFallback: true };
+/**
+ * A batched reply has a body of up to 64 KiB, so 128 of them take up to 8 MiB. A busy shard has long round trips, and
+ * the more lookups each one carries, the sooner the queue drains. The wait outlasts the refill after a purge of
+ * everything, since a late page is better than an error.
+ */
+export const LOOKUP_LIMITS: GateLimits = {
+  inFlightMax: 128,
+  smallReplies: { callsMax: 512, bytesMax: 8 * 1024 * 1024 },
+  queueMax: 2_048,
+  hasFallback: true,
+  waitMaxMs: 30_000,
+};
 /**
  * For bodies that turned out too large to share a call. They queue separately, so that small hits do not wait behind
  * them. The breaker of the first call has already checked the shard. The wait is long, since a client would otherwise
@@ -43,6 +56,14 @@ const SILENCE_MIN_MS = 400;
 const SILENCE_PER_CALL_MS = 50;
 const TICK_MS = 100;
 const QUEUE_TICK_MS = 500;
+/**
+ * Each tick costs CPU time that the replies need, so the more calls wait, the less often each ticks. The longest
+ * interval is well below `ABANDONED_MS`.
+ */
+const TICK_MS_PER_CALL = 2;
+const TICK_MAX_MS = 2_000;
+/** The weight of each new body in the moving average of body sizes. */
+const BODY_WEIGHT = 1 / 16;
 /** A lower latency may replace the peak after `PEAK_HOLD_MS`, and the peak expires after `PEAK_TTL_MS`. */
 const PEAK_HOLD_MS = 2_000;
 const PEAK_TTL_MS = 30_000;
@@ -77,6 +98,8 @@ export class CallGate {
   readonly #overload: Backoff;
   readonly #probes: Backoff;
   #replies = 0;
+  /** A moving average. It starts at a size that leaves the concurrency limit at its lowest. */
+  #bodyBytes: number;
   /** The longest that any call has waited since the last reply. */
   #silentMs = 0;
   #peak = { latencyMs: 0, at: Number.NEGATIVE_INFINITY };
@@ -86,6 +109,7 @@ export class CallGate {
 
   constructor(limits: GateLimits, random: Random) {
     this.#limits = limits;
+    this.#bodyBytes = (limits.smallReplies?.bytesMax ?? 0) / limits.inFlightMax;
     this.#overload = new Backoff(random);
     this.#probes = new Backoff(random);
   }
@@ -118,7 +142,7 @@ export class CallGate {
       this.#releaseAbandoned(nowMs);
       if (this.#isOverdue(ticket, nowMs)) this.#dequeue(ticket, 'shed');
       else if (ticket.silentMs > Math.max(deadlineMs, SILENCE_MAX_MS)) this.#dequeue(ticket, 'unavailable');
-      tickMs = QUEUE_TICK_MS;
+      tickMs = tickIntervalMs(this.#queue.size, QUEUE_TICK_MS);
       return ticket.state === 'queued' ? tickMs : 0;
     };
   }
@@ -134,13 +158,18 @@ export class CallGate {
     return (nowMs) => {
       waitedMs += tickMs;
       this.#tick(ticket, tickMs, nowMs);
-      tickMs = waitedMs < limitMs ? Math.min(TICK_MS, limitMs - waitedMs) : TICK_MS;
-      if (waitedMs < limitMs) return tickMs;
+      const intervalMs = tickIntervalMs(this.#inFlight.size, TICK_MS);
+      // With a single tick, one stall of this event loop would time the attempt out.
+      tickMs = Math.min(intervalMs, Math.max(TICK_MS, limitMs / 2), limitMs - waitedMs);
+      if (tickMs > 0) return tickMs;
       const waitingCalls = isLast && this.#limits.hasFallback ? this.#inFlight.size + this.#queue.size : 0;
-      const isSlow =
-        waitedMs <
-        Math.max(this.#slowMs(nowMs), Math.min(waitingCalls * SILENCE_PER_CALL_MS, SILENCE_MAX_MS));
-      if (!isSlow || ticket.silentMs >= SILENCE_MAX_MS || this.isOpen(nowMs)) return 0;
+      const slowMs = Math.max(
+        this.#slowMs(nowMs),
+        Math.min(waitingCalls * SILENCE_PER_CALL_MS, SILENCE_MAX_MS),
+      );
+      const leftMs = Math.min(slowMs - waitedMs, SILENCE_MAX_MS - ticket.silentMs);
+      if (leftMs <= 0 || this.isOpen(nowMs)) return 0;
+      tickMs = Math.max(TICK_MS, Math.min(intervalMs, leftMs));
       if (!this.#isOverdue(ticket, nowMs)) return tickMs;
       ticket.state = 'shed';
       return 0;
@@ -157,6 +186,11 @@ export class CallGate {
     if (latencyMs >= this.#peak.latencyMs || nowMs - this.#peak.at >= PEAK_HOLD_MS) {
       this.#peak = { latencyMs, at: nowMs };
     }
+  }
+
+  /** Records the size of a reply's body. Skip replies without one: a run of misses says nothing about the next hits. */
+  recordBody(bytes: number): void {
+    this.#bodyBytes += BODY_WEIGHT * (bytes - this.#bodyBytes);
   }
 
   /** The runtime has refused a call as overloaded: the shard is alive, and gets no new call for a moment. */
@@ -206,9 +240,20 @@ export class CallGate {
   #admission(nowMs: number): Ticket['state'] {
     if (this.isOpen(nowMs)) return 'unavailable';
     if (this.#overload.leftMs(nowMs) > 0) return 'shed';
-    if (this.#inFlight.size < this.#limits.inFlightMax) return 'admitted';
+    if (this.#queue.size === 0 && this.#hasRoom()) return 'admitted';
     if (this.#queue.size < this.#limits.queueMax) return 'queued';
     return this.#isSilent(nowMs) ? 'unavailable' : 'shed';
+  }
+
+  #hasRoom(): boolean {
+    const { inFlightMax, smallReplies } = this.#limits;
+    const calls = this.#inFlight.size + 1;
+    if (calls <= inFlightMax) return true;
+    return (
+      smallReplies !== undefined &&
+      calls <= smallReplies.callsMax &&
+      calls * this.#bodyBytes <= smallReplies.bytesMax
+    );
   }
 
   #tick(ticket: Ticket, tickMs: number, nowMs: number): void {
@@ -234,7 +279,7 @@ export class CallGate {
 
   #admitQueued(): void {
     for (const ticket of this.#queue) {
-      if (this.#inFlight.size >= this.#limits.inFlightMax) return;
+      if (!this.#hasRoom()) return;
       this.#inFlight.add(ticket);
       this.#dequeue(ticket, 'admitted');
     }
@@ -257,4 +302,8 @@ export class CallGate {
       this.#admitQueued();
     }
   }
+}
+
+function tickIntervalMs(waitingCalls: number, minMs: number): number {
+  return Math.min(TICK_MAX_MS, Math.max(minMs, TICK_MS_PER_CALL * waitingCalls));
 }

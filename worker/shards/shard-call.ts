@@ -223,7 +223,7 @@ export class ShardCaller {
       lane,
       deadlineMs,
       run: (admission) => this.retries.run(admission, group, deadlineMs, options, tryCall, seeksSurvivor),
-      streamOf: ({ reply: { body } }) => (body instanceof ReadableStream ? body : null),
+      bodyOf: ({ reply }) => reply.body,
       probe: probe && ((admission) => this.#probe(admission, group, probe, anyReplica)),
     });
   }

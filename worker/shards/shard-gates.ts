@@ -38,8 +38,8 @@ interface Operation<O> {
   readonly lane: Lane;
   readonly deadlineMs: number;
   run(admission: Admission): Promise<O | CallFailed>;
-  /** The body of the reply, if it is still to be read. */
-  streamOf(outcome: O): ReadableStream | null;
+  /** The body of the reply: bytes, a stream that is still to be read, or nothing. */
+  bodyOf(outcome: O): unknown;
   /** A call without effects, for an open circuit breaker. */
   readonly probe: ((admission: Admission) => Promise<unknown>) | undefined;
 }
@@ -68,7 +68,7 @@ export class ShardGates {
 
   async #pass<O extends { readonly type: 'replied' }>(
     { groupId, shard }: ShardGroup,
-    { lane, deadlineMs, run, probe, streamOf }: Operation<O>,
+    { lane, deadlineMs, run, probe, bodyOf }: Operation<O>,
   ): Promise<O | CallFailed> {
     const { now, waitUntil, shed } = this.#deps;
     const gate = this.#gateOf(groupId, lane);
@@ -90,8 +90,9 @@ export class ShardGates {
     const outcome = isAdmitted ? withShardNamed(shard, await run({ gate, ticket })) : refusal(shard, ticket);
     const hasFailed = outcome.type === 'failed' && !outcome.isShed && !outcome.isMoved;
     const leave = () => gate.leave(ticket, hasFailed, now());
-    const stream = outcome.type === 'failed' ? null : streamOf(outcome);
-    if (stream !== null) waitUntil(transferred(stream, this.#traffic, now).then(leave));
+    const body = outcome.type === 'failed' ? null : bodyOf(outcome);
+    if (body instanceof Uint8Array && body.byteLength > 0) gate.recordBody(body.byteLength);
+    if (body instanceof ReadableStream) waitUntil(transferred(body, this.#traffic, now).then(leave));
     else if (isAdmitted) leave();
     if (outcome.type === 'failed' && outcome.isShed && lane !== 'fill') shed?.(shard);
     return outcome;

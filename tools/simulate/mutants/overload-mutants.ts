@@ -13,7 +13,7 @@ export const OVERLOAD_MUTANTS: readonly Mutant[] = [
     'waitedMs += tickMs;',
     'waitedMs += tickMs && nowMs - ticket.tickedAt + 1e-6;',
   ),
-  inGate('lookups in flight have no bound', 'this.#inFlight.size < this.#limits.inFlightMax', 'true'),
+  inGate('lookups in flight have no bound', 'calls <= inFlightMax', 'true'),
   inGate('the queue of lookups has no bound', 'this.#queue.size < this.#limits.queueMax', 'true'),
   inGate('the breaker never opens', 'hasFailed && isSilent', 'false'),
   inGate('a silent shard sheds', "this.#isSilent(nowMs) ? 'unavailable' : 'shed'", "'shed'"),

@@ -392,11 +392,11 @@ describe('a call to a replica', () => {
     }
 
     it.each<[string, number[], string, number, string[]]>([
-      ['is used while the second replica is called', [510, 510], 'm0', 520, ['m1']],
-      ['is used just before the deadline', [995, 995, 995], 'm0', 1_000, ['m1', 'm2']],
-      ['is used although the next replica refuses', [505, -110], 'm0', 510, []],
+      ['is used while the second replica is called', [510, 510], 'm0', 510, ['m1']],
+      ['is used just before the deadline', [995, 995, 995], 'm0', 995, ['m1', 'm2']],
+      ['is used although the next replica refuses', [505, -110], 'm0', 505, []],
       ['gives way to a quicker replica', [700, 10], 'm1', 410, ['m0']],
-      ['is discarded if the next replica replies at the same time', [505, 110], 'm1', 510, ['m0']],
+      ['is used, and the other discarded, if two arrive together', [510, 110], 'm0', 510, ['m1']],
       ['does not end the wait for the next replica by a refusal', [-500, 300], 'm1', 700, []],
     ])('%s', async (_, timesMs, meta, tookMs, discarded) => {
       expect(await callAll(timesMs)).toMatchObject({ outcome: { reply: { meta } }, tookMs, discarded });

@@ -72,12 +72,75 @@ function inTurn(ms: number) {
   };
 }
 
-it('waits for a slow shard without a retry, and sheds after ten seconds', async () => {
-  const { shard, run } = setUp(inTurn(100));
-  const { hit, shed, bypass } = await run(120, 11_000);
-  expect(hit.length).toBeGreaterThanOrEqual(99);
-  expect(shed).toEqual(Array(120 - hit.length).fill(10_000));
-  expect([bypass, shard.calledAt.length, shard.shed]).toEqual([[], 120, shed.length]);
+it.each([
+  ['lookup bounded', 30_000],
+  ['other', 10_000],
+] as const)(
+  'waits for a slow shard without a retry, and sheds a call in lane %s after %i ms',
+  async (lane, ms) => {
+    const { shard, run } = setUp(inTurn(ms / 100));
+    const { hit, shed, bypass } = await run(120, ms + 1_000, { lane });
+    expect(hit.length).toBeGreaterThanOrEqual(99);
+    expect(hit.length + shed.length).toBe(120);
+    expect(Math.min(...shed)).toBeCloseTo(ms, -3);
+    expect([bypass, shard.calledAt.length, shard.shed]).toEqual([[], 120, shed.length]);
+  },
+);
+
+it.each([
+  [1_024, 512],
+  [32_000, 262],
+  [65_536, 128],
+])(
+  'after bodies of %i bytes, has %i lookups in flight, whatever misses came since',
+  async (bytes, inFlight) => {
+    const body = new Uint8Array(bytes);
+    const { shard, start, run } = setUp(async () => body);
+    await run(200, 0);
+    shard.serve = async () => null;
+    await run(200, 0);
+    shard.serve = () => NEVER;
+    shard.calledAt.length = 0;
+    start(600);
+    expect(shard.calledAt).toHaveLength(inFlight);
+  },
+);
+
+it('lowers the number in flight as soon as bodies are larger', async () => {
+  const [small, large] = [new Uint8Array(1_024), new Uint8Array(65_536)];
+  const { shard, run } = setUp(async () => small);
+  await run(200, 0);
+  shard.serve = () => sleep(10).then(() => large);
+  shard.calledAt.length = 0;
+  await run(1_000, 10);
+  // The first few replies each admit a successor, before the average has followed.
+  expect(shard.calledAt.length).toBeLessThan(512 + 128 + 8);
+});
+
+it('sets about one timer a second for each of 2,000 waiting lookups', async () => {
+  const { shard, run } = setUp(async () => new Uint8Array(1_024));
+  await run(200, 0);
+  // The first attempt of each lookup times out, so that it waits for two replies.
+  const busy = sleep(900);
+  const next = inTurn(100);
+  shard.serve = () => busy.then(next);
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  const { shed, bypass } = await run(2_000, 10_000);
+  expect([shed, bypass]).toEqual([[], []]);
+  expect(timers.mock.calls.length).toBeLessThan(2_000 * 10);
+  timers.mockRestore();
+});
+
+it('takes the late reply to an attempt at once, while the next replica is silent', async () => {
+  const { run } = setUp((member) => (member === 0 ? sleep(433) : NEVER));
+  expect((await run(1, 1_000)).hit).toEqual([433]);
+});
+
+it('bypasses a silent shard within about 3 s, also with a full queue', async () => {
+  const { shard, run } = setUp(async () => new Uint8Array(1_024));
+  await run(200, 0);
+  shard.serve = () => NEVER;
+  expect((await run(2_500, 3_200)).bypass).toHaveLength(2_500);
 });
 
 it('lets large bodies wait for a minute while the shard sends others', { tags: 'slow' }, async () => {
