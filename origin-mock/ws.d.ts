@@ -5,6 +5,7 @@ declare module 'ws' {
   import type { Duplex } from 'node:stream';
 
   export class WebSocket extends EventEmitter {
+    constructor(url: string, options?: { headers?: Record<string, string> });
     send(data: Uint8Array | string, options?: { binary?: boolean }): void;
     close(code?: number, reason?: string): void;
     terminate(): void;

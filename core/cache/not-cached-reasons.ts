@@ -39,7 +39,7 @@ const ADVICE = {
     `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`, or set \`cache.shareWithCredentials\`.`,
   ],
   authorization: [
-    'The request had an Authorization header.',
+    'The request had an Authorization header, or an identity from `forwardAuth`.',
     `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
   ],
   vary: [

@@ -7,6 +7,7 @@ import { isForwardingHeader } from '../http/forwarding/forward-fields.ts';
 import { decodedOnce } from '../http/named-values.ts';
 import type { KeyOptions } from './cache-key.ts';
 import type { RequestCookies } from './request-cookies.ts';
+import { IDENTITY_PART } from './route-scope.ts';
 
 /** `keyed`: only requests with the same credentials get the response. */
 export type CredentialKeying = RequestCookies;
@@ -40,16 +41,18 @@ const DESCRIPTIVE_HEADER = /^(?:host|user-agent|origin|referer|cookie|accept.*|c
 
 /**
  * `fields` and `query` as the origin gets them. `constants`: the headers that the route sets to one value for all clients,
- * which therefore identify none. O(length).
+ * which therefore identify none. `copied`: the headers from an auth service, whatever their names. O(length).
  */
 export function credentialsOf(
   fields: Fields,
   query = '',
   route = PLAIN_ROUTE,
   constants: readonly string[] = [],
+  copied: readonly string[] = [],
 ): Credentials {
   const isRateHeader = rateKeyNames(route, 'header:');
   const isCredential = (name: string): boolean =>
+    copied.includes(name) ||
     (HEADER.test(name) && !HARMLESS_HEADER.test(name)) ||
     (isRateHeader(name) && !DESCRIPTIVE_HEADER.test(name) && !isForwardingHeader(name));
   const names = new Set(fields.map(([name]) => name));
@@ -91,13 +94,30 @@ function rateKeyNames({ rateLimit }: CredentialRoute, kind: 'header:' | 'query:'
   return (name) => globs.some((matches) => matches(name));
 }
 
+/**
+ * Marks a request whose headers from an auth service (`copied`, in lower case) are not all in the key. They count like
+ * Authorization (RFC 9111 §3.5). As a key part, the mark reaches every tier, coalesced fetch and revalidation, and keeps
+ * the request away from responses that were stored under laxer rules. It has no values, so users share what may be shared.
+ */
+export function withIdentityPart(keyParts: SelectingFields, copied: readonly string[]): SelectingFields {
+  const unkeyed = unkeyedHeaders({ headers: copied }, keyParts);
+  return unkeyed.length === 0 ? keyParts : [...keyParts, [IDENTITY_PART, [...unkeyed].sort().join()]];
+}
+
+export function unkeyedIdentityHeaders(keyParts: SelectingFields): readonly string[] {
+  return keyParts.find(([name]) => name === IDENTITY_PART)?.[1]?.split(',') ?? [];
+}
+
 /** `selecting`: the key parts and the headers in Vary. */
 export function keyingOf(credentials: Credentials, selecting: SelectingFields): CredentialKeying {
   if (credentials.headers.length === 0 || credentials.query === 'unkeyed') return credentials.query;
   return unkeyedHeaders(credentials, selecting).length === 0 ? 'keyed' : 'unkeyed';
 }
 
-export function unkeyedHeaders({ headers }: Credentials, selecting: SelectingFields): readonly string[] {
+export function unkeyedHeaders(
+  { headers }: Pick<Credentials, 'headers'>,
+  selecting: SelectingFields,
+): readonly string[] {
   const keyed = selecting.map(([name]) => name);
   return headers.filter((name) => !isListed(keyed, name));
 }

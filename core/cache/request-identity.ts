@@ -11,6 +11,7 @@ import {
   credentialsOf,
   keyingOf,
   unkeyedHeaders,
+  unkeyedIdentityHeaders,
 } from './request-credentials.ts';
 
 export interface IdentifiedRequest {
@@ -23,6 +24,8 @@ export interface IdentifiedRequest {
 export interface RequestIdentity {
   /** Whose Authorization header the origin got. The route's is the same for every client. */
   readonly authorization: 'none' | 'client' | 'route';
+  /** An auth service has named the user in headers that are not in the key. No setting of the route overrides this. */
+  readonly isSignedIn?: boolean;
   readonly cookies: RequestCookies;
   readonly credentials: CredentialKeying;
   /** A hash of the headers with credentials; undefined if there are none. A collision only costs a cache miss. */
@@ -35,10 +38,12 @@ export function identityOf(
   selecting: SelectingFields,
 ): RequestIdentity {
   const ofRoute = fields.some(([name]) => name === 'authorization') ? 'route' : 'none';
+  const isSignedIn = unkeyedIdentityHeaders(selecting).length > 0;
   return {
-    authorization: credentials.headers.includes('authorization') ? 'client' : ofRoute,
+    ...(isSignedIn && { isSignedIn }),
+    authorization: isSignedIn || credentials.headers.includes('authorization') ? 'client' : ofRoute,
     cookies: requestCookies(fields, selecting),
-    credentials: keyingOf(credentials, selecting),
+    credentials: isSignedIn ? 'unkeyed' : keyingOf(credentials, selecting),
     credentialsHash: hashOf(fields, new Set(credentials.headers)),
   };
 }
@@ -51,11 +56,11 @@ function hashOf(fields: Fields, names: ReadonlySet<string>): number | undefined 
 
 /** Names what the origin saw of this client but other clients of the same response need not have; null if nothing. */
 export function unsharedIdentity(
-  { cookies, credentials }: RequestIdentity,
+  { cookies, credentials, isSignedIn }: RequestIdentity,
   { shareWithCookies, shareWithCredentials }: CachePolicy,
 ): 'cookie' | 'credentials' | null {
   if (cookies === 'unkeyed' && !shareWithCookies) return 'cookie';
-  return credentials === 'unkeyed' && !shareWithCredentials ? 'credentials' : null;
+  return credentials === 'unkeyed' && (isSignedIn || !shareWithCredentials) ? 'credentials' : null;
 }
 
 /** The request's headers without the cookies and credentials that `unsharedIdentity` objects to. */

@@ -7,6 +7,8 @@ import { fallbackOf } from './fallback.ts';
 export const ROUTE_PART = 'route:';
 /** The name is stored. It comes from releases that had this part only on routes with a `split`. */
 export const POOL_PART = 'split:';
+/** Lists the names in `forwardAuth.copyHeaders` that the key does not contain (request-credentials.ts). */
+export const IDENTITY_PART = 'identity:';
 
 export interface RouteScope {
   readonly route: string;
@@ -28,8 +30,9 @@ export function scopeOfRoute({ id, pool = '', cache }: ScopedRoute, splitPool: s
   return { route: cache.purgeAllow === undefined ? id : `${id} marked`, pool: splitPool ?? pool };
 }
 
+/** True for the parts that are the same for all requests to one pool of a route. */
 export function isScopePart([name]: SelectingFields[number]): boolean {
-  return name === ROUTE_PART || name === POOL_PART;
+  return name === ROUTE_PART || name === POOL_PART || name === IDENTITY_PART;
 }
 
 interface Keyed {

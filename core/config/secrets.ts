@@ -37,6 +37,7 @@ export const SECRET_FIELDS: Readonly<Record<string, Redactor>> = {
   'routes.*.match.query.*': entireValue,
   'routes.*.match.query.*.*': entireValue,
   'routes.*.basicAuth.users.*': entireValue,
+  'routes.*.forwardAuth.path': query,
   'routes.*.request.setHeaders.*': header,
   'routes.*.request.setHeaders.*.template': entireValue,
   // Clients receive these, but perhaps only clients that passed an access rule.

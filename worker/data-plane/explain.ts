@@ -4,6 +4,7 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
+import { withIdentityPart } from '../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../core/cache/route-scope.ts';
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import { type Requester, routeTableOf } from '../../core/config/routing/route-table.ts';
@@ -17,6 +18,7 @@ import { announcesBody } from '../../core/http/request-limits.ts';
 import { parseTarget, type Target } from '../../core/http/url/target.ts';
 import { explainSelection } from '../../core/load-balancing/selection/explain-selection.ts';
 import { filledChanges } from '../../core/site-rules/header-templates.ts';
+import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
 import { discard } from '../../runtime/discard.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { ClientLocation } from '../isolate/client-region.ts';
@@ -65,8 +67,9 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
   const requestedTarget = parseTarget(input.url);
   if (requestedTarget.type !== 'target')
     return { ...explained, cache: { decision: 'refused', reason: requestedTarget.type } };
-  const requester = requesterFromInput(input, edge.env);
-  const { received } = requester;
+  const given = requesterFromInput(input, edge.env);
+  const received = withoutIdentityHeaders(snapshot.config, given.received);
+  const requester = { ...given, received };
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, requestedTarget, input.method, requester);
   const passedOver = preflight?.passedOver() ?? routes.passedOver(requestedTarget, input.method, requester);
@@ -117,11 +120,12 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     scope: scopeOfRoute(route, selectionContext.splitPool),
     spelling,
   });
+  const copied = [route, ...guards].flatMap(({ forwardAuth }) => forwardAuth?.copyHeaders ?? []);
   const cacheQuery = {
     method: input.method,
     target,
     fields,
-    keyParts,
+    keyParts: withIdentityPart(keyParts, [...new Set(copied.map((name) => name.toLowerCase()))]),
     fallback: fallbackInUse(
       edge,
       selectionContext,

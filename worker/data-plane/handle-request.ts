@@ -11,6 +11,7 @@ import { removedNames } from '../../core/http/forwarding/request-filters.ts';
 import { formatHttpDate } from '../../core/http/http-date.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { applyCors } from '../../core/site-rules/cors.ts';
+import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
 import { withLingeringClose } from '../../runtime/linger.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
@@ -43,6 +44,7 @@ import { RequestContext, type RequestState, requestIdOf } from './request/reques
 import { addAffinityCookie, respondFromCache, respondFromOrigin, respondFromStale } from './respond.ts';
 import { applyRules, withoutPassword } from './rules/apply-rules.ts';
 import { checkBodySize } from './rules/check-body-size.ts';
+import { applyAdmission } from './rules/check-forward-auth.ts';
 import { applyRouteHeaders } from './rules/route-headers.ts';
 import { RuledRoute } from './rules/ruled-route.ts';
 import { selectPool } from './select-pool.ts';
@@ -94,6 +96,7 @@ export function handleRequest(
     upload: null,
     releaseBody: null,
     cookie: null,
+    admission: null,
   };
   const { url } = request;
   const received = fieldsOf(request.headers);
@@ -138,8 +141,9 @@ function routeRequest(
   requestedTarget: Target,
   snapshot: EdgeSnapshot,
 ): HandlerResult | Promise<HandlerResult> {
-  const { request, edge, startedAt, received, state } = incoming;
+  const { request, edge, startedAt, state } = incoming;
   const { method } = request;
+  const received = withoutIdentityHeaders(snapshot.config, incoming.received);
   const requester = requesterOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
   const preflight = routePreflight(routes, requestedTarget, method, requester);
@@ -165,7 +169,7 @@ function routeRequest(
     startedAt,
     state,
     received: passedOn.received,
-    lines: received,
+    lines: incoming.received,
     requestedTarget,
     target,
     snapshot,
@@ -276,6 +280,7 @@ function finish(
   const response = ruled === null ? made : ruled.finish(made, made !== result);
   if (ctx !== null) applyRouteHeaders(ctx, response, response !== result, endedAt);
   if (state.cookie !== null) addAffinityCookie(response.headers, state.cookie);
+  if (state.admission !== null) applyAdmission(response.headers, state.admission);
   if (state.cors !== null) applyCors(response.headers, response.status, state.cors);
   const status =
     !(result instanceof Response) && state.upload === 'broken' ? CLIENT_CLOSED_REQUEST : response.status;

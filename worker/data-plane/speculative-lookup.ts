@@ -6,6 +6,7 @@ import { routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { allowsCopies } from '../../core/replication/client/read-level.ts';
+import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { EdgeSnapshot } from '../isolate/edge.ts';
 import { groupOfKey } from '../shards/group-of-key.ts';
@@ -77,11 +78,14 @@ function speculativeContext(
 ): RequestContext | null {
   const { request, received, state } = incoming;
   const { method } = request;
-  const client = requesterOf(request, withRangeCodings(request, received), incoming.edge.env);
+  const own = withoutIdentityHeaders(snapshot.config, received);
+  const client = requesterOf(request, withRangeCodings(request, own), incoming.edge.env);
   const routed = routeTableOf(snapshot.config).route(requestedTarget, method, client);
   if (!routed?.guards || hasOwnCdnId(received, snapshot.deployment ?? null)) return null;
   const { route, target, guards, bodyBytesMax } = routed;
   if (!route.cache.enabled || route.respond !== undefined) return null;
+  // The lookup depends on the auth service's response.
+  if ([route, ...guards].some(({ forwardAuth }) => forwardAuth)) return null;
   const requester = withoutPassword(client, route, guards);
   const overrides = { received: requester.received, lines: received, state: { ...state, record: null } };
   return new RequestContext({

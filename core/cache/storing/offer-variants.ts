@@ -8,6 +8,7 @@ import { isSameSelection, isUndecodable, selectingFields, varyNames } from '../.
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import type { KeyedRequest } from '../bypass.ts';
 import type { CachePolicy } from '../policy.ts';
+import { unkeyedIdentityHeaders } from '../request-credentials.ts';
 import { identityOf } from '../request-identity.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
@@ -54,7 +55,8 @@ function mayBeOffered(stored: StoredResponse, { fields, keyParts }: KeyedRequest
   const tag = entityTagOf(stored.fields);
   if (tag === null || tag.weak || stored.part !== null || stored.status !== 200) return false;
   if (!isSameSelection(stored.keyParts, keyParts)) return false;
-  if (stored.vary.some(([name]) => name === 'cookie' || name === 'authorization')) return false;
+  const personal = ['cookie', 'authorization', ...unkeyedIdentityHeaders(keyParts)];
+  if (stored.vary.some(([name]) => personal.includes(name))) return false;
   if (fieldLines(fields, 'authorization').length > 0 && !stored.servesAuthorized) return false;
   const coding = fieldValue(stored.fields, 'content-encoding');
   return coding === undefined || acceptsCoding(coding, fieldValue(fields, 'accept-encoding') ?? '');

@@ -1,4 +1,4 @@
-// The order in which a route's rules (IP lists, CORS, rate limit, basic auth, fixed response) apply to a request. The
+// The order in which a route's rules (IP lists, CORS, rate limit, basic auth, forward auth, fixed response) apply to a request. The
 // edge works through this list; docs/site-rules.md and `explain` show the same one. A guard is another route whose
 // rules the request must also pass (route-guards.ts).
 import type { Route } from '../schema/schema.ts';
@@ -8,6 +8,7 @@ export const SITE_RULES = [
   { rule: 'cors', fields: ['cors'], refusal: 403 },
   { rule: 'rate-limit', fields: ['rateLimit'], refusal: 429 },
   { rule: 'basic-auth', fields: ['basicAuth'], refusal: 401 },
+  { rule: 'forward-auth', fields: ['forwardAuth'], refusal: 401 },
   { rule: 'respond', fields: ['respond'], refusal: null },
 ] as const;
 
@@ -27,8 +28,8 @@ export function rulesOf(route: Route, isGuard: boolean, isPreflight: boolean): r
 }
 
 /** `cors` does not count: it refuses only preflights. */
-export function hasRules({ allow, deny, rateLimit, basicAuth, respond }: Route): boolean {
-  return (respond ?? rateLimit ?? basicAuth ?? allow ?? deny) !== undefined;
+export function hasRules({ allow, deny, rateLimit, basicAuth, forwardAuth, respond }: Route): boolean {
+  return (respond ?? rateLimit ?? basicAuth ?? forwardAuth ?? allow ?? deny) !== undefined;
 }
 
 /** A route whose rules a request must pass, although it takes another. */

@@ -6,6 +6,7 @@ import { cacheSchema } from './cache-schema.ts';
 import { checkedString } from './checked-string.ts';
 import { corsSchema } from './cors-schema.ts';
 import * as rules from './field-rules.ts';
+import { forwardAuthSchema } from './forward-auth-schema.ts';
 import { matchSchema } from './match-schema.ts';
 import { mirrorSchema } from './mirror-schema.ts';
 import { poolName } from './names.ts';
@@ -56,6 +57,7 @@ export const routeSchema = z.strictObject({
   cors: corsSchema.optional(),
   rateLimit: rateLimitSchema.optional(),
   basicAuth: basicAuthSchema.optional(),
+  forwardAuth: forwardAuthSchema.optional(),
   respond: respondSchema.optional(),
   errorPages: errorPagesSchema.optional(),
   request: z

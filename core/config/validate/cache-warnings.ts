@@ -55,16 +55,30 @@ export function warnAboutCache(
   }
 }
 
+/** Unlike roles and groups, these differ for every user. */
+const NAMES_A_USER =
+  /(?:^|[-_])(?:user(?:name|id)?|e?mail|name|login|u?id|sub(?:ject)?|token|jwt|authorization)$/;
+
 /** The key is built from the headers that the origin gets. */
 function warnAboutKeyedHeaders(
-  { cache: { key }, request, basicAuth }: Route,
+  { cache: { key }, request, basicAuth, forwardAuth }: Route,
   path: Path,
   warn: ReportIssue,
 ): void {
   const removed = request.removeHeaders.map((name) => name.toLowerCase());
   const set = new Map(Object.entries(request.setHeaders).map(([name, value]) => [name.toLowerCase(), value]));
+  const copied = forwardAuth?.copyHeaders.map((name) => name.toLowerCase()) ?? [];
   const check = (header: string, ...field: Path): void => {
     const name = header.toLowerCase();
+    if (copied.includes(name)) {
+      if (NAMES_A_USER.test(name)) {
+        warn(
+          [...path, ...field],
+          `stores a copy for each user, but a URL has at most 16 variants: ${header} comes from \`forwardAuth\``,
+        );
+      }
+      return;
+    }
     const value = set.get(name);
     if (templateOf(value).includes('{id}')) {
       warn([...path, ...field], `prevents all hits: ${header} contains the request id`);

@@ -4,6 +4,7 @@
 import { checkCors } from '../schema/cors-schema.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
+import { checkForwardAuth } from '../schema/forward-auth-schema.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
 import { checkOutlier } from '../schema/outlier-schema.ts';
@@ -46,6 +47,9 @@ export function crossFieldErrors(document: unknown): FieldError[] {
       checkCors(getOwn(route, 'cors'), [...path, 'cors'], refuse);
       refuseMissingPool(pools, getOwn(route, 'pool'), [...path, 'pool'], refuse);
       refuseMissingPool(pools, getOwn(getOwn(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);
+      const authPool = getOwn(getOwn(route, 'forwardAuth'), 'pool');
+      refuseMissingPool(pools, authPool, [...path, 'forwardAuth', 'pool'], refuse);
+      checkForwardAuth(route, pools, path, refuse);
       const split = getOwn(route, 'split');
       if (Array.isArray(split)) {
         split.forEach((part: unknown, splitIndex) => {

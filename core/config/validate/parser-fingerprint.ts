@@ -45,6 +45,7 @@ export const DOCUMENT_OF_ALL_PARTS = {
       cors: { origins: ['*'] },
       rateLimit: { requests: 1 },
       basicAuth: { users: {} },
+      forwardAuth: { pool: 'plain', path: '/' },
       errorPages: { '5xx': {} },
       response: { setHeaders: { a: { template: '{id}' } } },
     },

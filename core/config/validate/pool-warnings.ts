@@ -8,9 +8,10 @@ import type { Config, Pool } from '../schema/schema.ts';
 export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue): void {
   const hasUsableBackend = compileHasUsableBackend(pools);
   const referenced = new Set([
-    ...routes.flatMap(({ pool, mirror, split = [] }) => [
+    ...routes.flatMap(({ pool, mirror, forwardAuth, split = [] }) => [
       pool,
       mirror?.pool,
+      forwardAuth?.pool,
       ...split.map((part) => part.pool),
     ]),
     ...Object.values(pools).map(({ fallbackPool }) => fallbackPool),

@@ -41,6 +41,7 @@ export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue):
       key.endsWith('xx') ||
       EDGE_STATUSES.includes(status) ||
       status === rateLimit?.status ||
+      (status < 500 && route.forwardAuth !== undefined) ||
       (status === 413 && request.bodyBytesMax !== undefined);
     if (!isOfEdge && !respond && errorPageFor(errorPages, status, true) === null) {
       warn(pagePath, `is never used: to replace an origin's ${key}, set "origin": true`);
@@ -52,7 +53,7 @@ export function warnAboutResponses(route: Route, path: Path, warn: ReportIssue):
 
 function warnAboutUnusedWithRespond(route: Route, path: Path, warn: ReportIssue): void {
   const { request, response, cache, errorPages = {} } = route;
-  const mayRefuse = route.allow ?? route.deny ?? route.basicAuth ?? route.rateLimit;
+  const mayRefuse = route.allow ?? route.deny ?? route.basicAuth ?? route.forwardAuth ?? route.rateLimit;
   const settings = {
     'cache.enabled': cache.enabled,
     'request.setHeaders': Object.keys(request.setHeaders).length > 0,

@@ -96,8 +96,8 @@ function orderWarning(later: Matcher, earlier: readonly Matcher[], budget: Budge
 
 /** A password or an address list for https alone leaves the same pages open over http. */
 function schemeWarning(guarded: Matcher, all: readonly Matcher[], budget: Budget): string | null {
-  const { allow, basicAuth, pool } = guarded.route;
-  if (guarded.schemes.includes('http') || !(allow || basicAuth)) return null;
+  const { allow, basicAuth, forwardAuth, pool } = guarded.route;
+  if (guarded.schemes.includes('http') || !(allow || basicAuth || forwardAuth)) return null;
   for (const scope of scopesOf(guarded)) {
     if (budget.steps <= 0) return null;
     const other = all.find((one) => takesScope(one, guarded, { ...scope, scheme: 'http' }, budget));
@@ -182,7 +182,7 @@ function cutsAcross(
 }
 
 function lacksGuard({ route, guards }: Matcher, later: Matcher): boolean {
-  if (route.respond || route.allow || route.basicAuth) return false;
+  if (route.respond || route.allow || route.basicAuth || route.forwardAuth) return false;
   return later.guards.some((name) => !guards.includes(name));
 }
 
@@ -255,7 +255,14 @@ function patternsOf(globs: readonly string[], normalize = (glob: string): string
   });
 }
 
-function guardsOf({ allow, deny, basicAuth, rateLimit, respond }: Route): string[] {
-  const rules = { allow, deny: deny?.length, basicAuth, rateLimit, respond: (respond?.status ?? 0) >= 400 };
+function guardsOf({ allow, deny, basicAuth, forwardAuth, rateLimit, respond }: Route): string[] {
+  const rules = {
+    allow,
+    deny: deny?.length,
+    basicAuth,
+    forwardAuth,
+    rateLimit,
+    respond: (respond?.status ?? 0) >= 400,
+  };
   return Object.entries(rules).flatMap(([name, isSet]) => (isSet ? [name] : []));
 }

@@ -34,6 +34,9 @@ const EDGE_ONLY_FIELDS = new Set([
   'roundel-warm',
 ]);
 
+/** `name` as origins read it. */
+export const isEdgeOnlyHeader = (name: string): boolean => EDGE_ONLY_FIELDS.has(name);
+
 /**
  * Request headers for an origin: without Host (the caller sends the backend's) and hop-by-hop headers, with claims
  * checked and Via and CDN-Loop extended, then with the route's changes. Storing and reuse must be decided with these

@@ -5,9 +5,9 @@ import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 
 const PAGES = ['load-balancing', 'failures', 'caching', 'site-rules', 'redis'];
-const POOL_NAMES = ['stable', 'canary', 'shadow', 'new', 'maintenance'];
+const POOL_NAMES = ['stable', 'canary', 'shadow', 'new', 'maintenance', 'auth'];
 const ROUTE_FIELDS = ['id', 'cache', 'request', 'errorPages'];
-const TOP_FIELDS = ['routeDefaults', 'redis'];
+const TOP_FIELDS = ['routeDefaults', 'routes', 'redis'];
 const HASH = `$pbkdf2-sha256$100000$${'A'.repeat(22)}$${'A'.repeat(43)}`;
 
 const poolOf = (name: string) => ({

@@ -21,9 +21,8 @@ import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
-import type { EdgeError } from '../request/edge-error.ts';
+import { bodyTooLarge, type EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { bodyTooLarge } from '../rules/check-body-size.ts';
 import { reprobeUnreachable } from './connect-probe.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
 import {

@@ -24,9 +24,9 @@ export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; rou
 
 /** Releases up to 0.2.0 named a route in the key only if it was restricted, and a pool only under a split. */
 function legacyRulesOf(route: Route, routedSince: number): LegacyRules {
-  const { match, allow, basicAuth, split, cache } = route;
+  const { match, allow, basicAuth, forwardAuth, split, cache } = route;
   const { clients, headers, cookies, query } = match;
-  const restrictions = [clients, headers, cookies, query, allow, basicAuth, cache.purgeAllow];
+  const restrictions = [clients, headers, cookies, query, allow, basicAuth, forwardAuth, cache.purgeAllow];
   const omittedParts = [
     ...(restrictions.every((setting) => setting === undefined) ? [ROUTE_PART] : []),
     ...(split === undefined ? [POOL_PART] : []),

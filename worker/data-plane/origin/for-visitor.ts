@@ -10,13 +10,13 @@ import type { OriginResponse } from './origin-message.ts';
 import { hostFor, originTarget, pathChange } from './origin-target.ts';
 
 export function forVisitor(
-  { route, forwarded: target, method }: RequestContext,
+  { route, forwarded: target, method, isAuthRequest }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   response: OriginResponse,
 ): OriginResponse {
   const { fields, platform, webSocket } = response;
-  if (!pool.config.translateRedirects || webSocket !== null) return response;
+  if (!pool.config.translateRedirects || webSocket !== null || isAuthRequest) return response;
   const { origin, basePath } = backend;
   const translated = withVisitorsAddress(fields, () => ({
     origin,

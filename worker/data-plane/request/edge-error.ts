@@ -3,10 +3,12 @@
 
 import type { Config, Route } from '../../../core/config/schema/schema.ts';
 import type { Fields } from '../../../core/http/fields.ts';
+import { headersOf } from './headers.ts';
 
 export const EDGE_ERRORS = {
   'bad-target': { status: 400, title: 'Invalid request target' },
   'wrong-credentials': { status: 401, title: 'Authentication required' },
+  'auth-denied': { status: 401, title: 'The auth service has denied the request' },
   'address-refused': { status: 403, title: 'Access denied for this IP address' },
   'cors-refused': { status: 403, title: 'The cross-origin request is not allowed' },
   'no-route': { status: 404, title: 'No route matches the request' },
@@ -23,6 +25,7 @@ export const EDGE_ERRORS = {
   'no-backend': { status: 503, title: 'No backend is available' },
   overloaded: { status: 503, title: 'All backends are at capacity, and the queue is full' },
   'cache-overloaded': { status: 503, title: 'The cache is overloaded' },
+  'auth-unavailable': { status: 503, title: 'The auth service is unavailable' },
   'no-config': { status: 503, title: 'The edge has no configuration yet' },
   'origin-timeout': { status: 504, title: 'The origin timed out' },
   'cannot-revalidate': { status: 504, title: 'The cached response could not be revalidated' },
@@ -40,6 +43,8 @@ export interface EdgeError {
   /** Overrides the default status of the code. */
   readonly status?: number;
   readonly fields?: Fields;
+  /** Another server's headers and body, which are sent instead of the edge's own. */
+  readonly relayed?: { readonly fields: Fields; readonly body: Uint8Array | null };
 }
 
 /** Errors whose detail names pools and backends, which only the operator may see. Each has the text for visitors. */
@@ -51,6 +56,7 @@ const OPERATOR_ONLY_ERRORS = {
   'no-backend': '',
   overloaded: '',
   'cannot-revalidate': '',
+  'auth-unavailable': '',
 } as const satisfies Partial<Record<EdgeErrorCode, string>>;
 
 export function isOperatorOnly(code: EdgeErrorCode): code is keyof typeof OPERATOR_ONLY_ERRORS {
@@ -73,9 +79,20 @@ export function secretUnavailable({ routes }: Config, { id }: Route, problem: st
   return { code: 'secret-unavailable', detail: `routes[${index}].${problem}` };
 }
 
+/** `bytes`: null if the length is unknown. */
+export function bodyTooLarge(bytes: number | null, bytesMax: number): EdgeError {
+  const has = bytes === null ? 'more' : bytes;
+  const detail = `Cannot accept the request body: the limit is ${bytesMax} bytes, and it has ${has}`;
+  return { code: 'body-too-large', detail };
+}
+
 export function edgeError(request: Request, requestId: string, error: EdgeError): Response {
   const { title } = EDGE_ERRORS[error.code];
-  const { status = EDGE_ERRORS[error.code].status, fields = [] } = error;
+  const { status = EDGE_ERRORS[error.code].status, fields = [], relayed } = error;
+  if (relayed !== undefined) {
+    const body = request.method === 'HEAD' || status === 304 ? null : relayed.body;
+    return new Response(body, { status, headers: headersOf(relayed.fields) });
+  }
   const problem = {
     type: `urn:roundel:problem:${error.code}`,
     title,

@@ -5,7 +5,11 @@
 import { type KeyedUrl, keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import type { MissDiagnosis } from '../../../core/cache/diagnose-miss.ts';
 import { withFallback } from '../../../core/cache/fallback.ts';
-import { type Credentials, credentialsOf } from '../../../core/cache/request-credentials.ts';
+import {
+  type Credentials,
+  credentialsOf,
+  withIdentityPart,
+} from '../../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
@@ -20,7 +24,9 @@ import type { Target } from '../../../core/http/url/target.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CorsDecision } from '../../../core/site-rules/cors.ts';
+import type { Identity } from '../../../core/site-rules/forward-auth.ts';
 import { constantHeadersOf, filledChanges } from '../../../core/site-rules/header-templates.ts';
+import { withIdentity } from '../../../core/site-rules/identity-headers.ts';
 import type { Release } from '../../../runtime/linger.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -54,6 +60,8 @@ export interface RequestContextInit {
   readonly method: string;
   /** The size limit of the request body; null if there is none. */
   readonly bodyBytesMax: number | null;
+  /** The request goes to the service of `forwardAuth`. Default false. */
+  readonly isAuthRequest?: boolean;
 }
 
 /** Never copy a context by spreading it: lazily computed fields would be missing. */
@@ -71,8 +79,9 @@ export class RequestContext {
   readonly lines: Fields;
   readonly state: RequestState;
   readonly method: string;
-  /** The route's changes to request headers, with placeholders filled. */
-  readonly changes: FieldChanges;
+  /** The route's changes to request headers, with placeholders filled and with the identity from `forwardAuth`. */
+  changes: FieldChanges;
+  readonly isAuthRequest: boolean;
   readonly bodyBytesMax: number | null;
   /** `target` without the parameters that the route removes: what the cache and origins see. */
   readonly forwarded: Target;
@@ -110,12 +119,29 @@ export class RequestContext {
     this.method = init.method;
     this.bodyBytesMax = init.bodyBytesMax;
     this.forwarded = filterQuery(init.target, route.request);
-    this.changes = filledChanges(route.request, this);
-    this.#ownFields = withoutAffinityCookies(
-      snapshot.config,
-      ownFieldsToOrigin(filterCookies(received, route.request), this.changes),
-    );
+    this.changes = this.#buildChanges();
+    this.#ownFields = this.#buildOwnFields();
     this.isUpgrade = isWebSocketHandshake(received);
+    this.isAuthRequest = init.isAuthRequest ?? false;
+  }
+
+  #buildChanges(): FieldChanges {
+    const changes = filledChanges(this.route.request, this);
+    const { admission } = this.state;
+    return admission === null ? changes : withIdentity(changes, admission.identity);
+  }
+
+  #buildOwnFields(): Fields {
+    const own = ownFieldsToOrigin(filterCookies(this.received, this.route.request), this.changes);
+    return withoutAffinityCookies(this.snapshot.config, own);
+  }
+
+  /** Records that an auth service has admitted the request. From here on the cache and origins see its identity. */
+  admit(admission: Admission): void {
+    this.state.admission = admission;
+    this.changes = this.#buildChanges();
+    this.#ownFields = this.#buildOwnFields();
+    this.#fields = null;
   }
 
   /** The headers that origins get, which the cache compares. Expensive, so they are built when first used. */
@@ -185,16 +211,19 @@ export class RequestContext {
    */
   keyPartsBy(fields: Fields): SelectingFields {
     const { spelling } = this.keyedUrl;
-    return keyPartsOf(this.route.cache.key, fields, {
+    const { admission } = this.state;
+    const keyParts = keyPartsOf(this.route.cache.key, fields, {
       scope: scopeOfRoute(this.route, this.splitPool),
       spelling,
     });
+    return admission === null ? keyParts : withIdentityPart(keyParts, [...admission.identity.keys()]);
   }
 
   /** What identifies this client to the origin, besides cookies. */
   get credentials(): Credentials {
     const { fields, forwarded, route } = this;
-    return credentialsOf(fields, forwarded.query, route, constantHeadersOf(route.request));
+    const copied = [...(this.state.admission?.identity.keys() ?? [])];
+    return credentialsOf(fields, forwarded.query, route, constantHeadersOf(route.request), copied);
   }
 
   /** The key parts under which a response of `pool` is stored. */
@@ -304,6 +333,15 @@ export interface RequestState {
   releaseBody: Release | null;
   /** The affinity cookie to set, which the route's headers do not change. */
   cookie: string | null;
+  /** Null unless an auth service has admitted the request. */
+  admission: Admission | null;
+}
+
+/** The result of the `forwardAuth` rules that a request has passed. */
+export interface Admission {
+  readonly identity: Identity;
+  /** The headers of each 2xx, by the service and the URL that it was asked about. */
+  readonly responses: ReadonlyMap<string, Fields>;
 }
 
 /** What the rules of a route do to its response at the end. */

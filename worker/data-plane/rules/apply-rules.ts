@@ -1,4 +1,4 @@
-// Applies a route's rules (IP allow and deny lists, CORS preflight, rate limit, basic auth, fixed response) before the
+// Applies a route's rules (IP allow and deny lists, CORS preflight, rate limit, authentication, fixed response) before the
 // request reaches the cache or a pool, in the order of core/config/routing/rule-order.ts. Guards are other routes whose
 // access rules apply as well, such as one that protects an equivalent URL.
 
@@ -17,6 +17,7 @@ import type { EdgeError } from '../request/edge-error.ts';
 import { reportIgnoredAddress } from '../request/report-address.ts';
 import { type RequestContext, visitorOn } from '../request/request-context.ts';
 import { checkBasicAuth } from './check-basic-auth.ts';
+import { checkForwardAuth } from './check-forward-auth.ts';
 import { checkRateLimit } from './check-rate-limit.ts';
 import { corsReason, handlePreflight } from './cors-preflight.ts';
 import { routeContentType } from './route-headers.ts';
@@ -86,6 +87,8 @@ const RULES: Record<SiteRule, Apply> = {
   'rate-limit': checkRateLimit,
 
   'basic-auth': checkBasicAuth,
+
+  'forward-auth': checkForwardAuth,
 
   respond(ctx, route) {
     const { target, requestedTarget, request, edge, state, requestId } = ctx;

@@ -3,7 +3,7 @@
 import type { Fields } from '../../../core/http/fields.ts';
 import type { RuleLine } from '../decisions/explanation.ts';
 import { bodyBytesOf, bodyOf } from '../origin/origin-message.ts';
-import type { EdgeError } from '../request/edge-error.ts';
+import { bodyTooLarge, type EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /** Returns null if the request passes. */
@@ -24,13 +24,6 @@ export function bodySizeLine(method: string, received: Fields, bytesMax: number)
   const refusal = refusalOf(method, received, bytesMax);
   const reason = refusal?.detail ?? `the body limit is ${bytesMax} bytes`;
   return { rule: 'body-size', passes: refusal === null, reason };
-}
-
-/** `bytes`: null if the length is unknown. */
-export function bodyTooLarge(bytes: number | null, bytesMax: number): EdgeError {
-  const has = bytes === null ? 'more' : bytes;
-  const detail = `Cannot accept the request body: the limit is ${bytesMax} bytes, and it has ${has}`;
-  return { code: 'body-too-large', detail };
 }
 
 function refusalOf(method: string, received: Fields, bytesMax: number): EdgeError | null {

@@ -1,5 +1,5 @@
-// A dry run of apply-rules.ts for `explain`: reports what each rule of a route (addresses, CORS, rate limit, basic
-// auth, fixed response) would do with a request. The request is not counted against the rate limit.
+// A dry run of apply-rules.ts for `explain`: reports what each rule of a route (addresses, CORS, rate limit, basic and
+// forward auth, fixed response) would do with a request. The request is not counted against the rate limit.
 
 import { rulesOf, type SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
@@ -72,6 +72,10 @@ const EXPLAIN: Record<SiteRule, (input: RuleInput) => RuleResult | Promise<RuleR
       reason: passes ? 'valid credentials' : given === null ? 'no credentials' : 'invalid credentials',
     };
   },
+  'forward-auth': ({ route: { forwardAuth } }) => ({
+    passes: true,
+    reason: `pool "${forwardAuth?.pool}" decides, which explain does not ask`,
+  }),
   respond({ route: { respond } }) {
     const status = respond?.status ?? defaultStatus(respond?.headers ?? {});
     return { passes: false, reason: `the edge answers ${status}` };

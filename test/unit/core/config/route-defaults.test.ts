@@ -258,7 +258,7 @@ it.each(Object.keys(SECRET_FIELDS).filter((field) => field.startsWith('routes.*.
   '%s is a secret in the defaults too',
   (field) => {
     const steps = field.replace('routes.*', 'routeDefaults').replaceAll('*', 'a').split('.');
-    const document = steps.reduceRight<unknown>((child, key) => ({ [key]: child }), 'hush') as object;
+    const document = steps.reduceRight<unknown>((child, key) => ({ [key]: child }), '/?hush') as object;
     const path = formatPath(steps);
     expect(JSON.stringify(redactConfig(document))).not.toContain('hush');
     expect(redactionErrors(redactConfig(document))).toMatchObject([{ path }]);

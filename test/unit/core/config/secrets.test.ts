@@ -22,6 +22,7 @@ const PUBLIC_FIELDS = Object.entries({
   'routes.*.request':
     'trustedProxies.* trustedHeaders.* removeHeaders.* removeCookies.* keepCookies.* removeQuery.* ' +
     'stripPathPrefix addPathPrefix setHeaders.*.secret',
+  'routes.*.forwardAuth': 'pool copyHeaders.*',
   'routes.*.cors': 'origins.* methods.* headers.*',
   'routes.*.response': 'removeHeaders.*',
   'routes.*.cache': 'targetedFields.* tagsHeader purgeAllow.*',

@@ -39,6 +39,7 @@ describe('edgeError', () => {
       'origin-protocol',
       'no-backend',
       'overloaded',
+      'auth-unavailable',
       'origin-timeout',
       'cannot-revalidate',
     ]);

@@ -1,0 +1,66 @@
+// The schema of a route's `forwardAuth`, and its rules that involve other fields.
+import * as z from 'zod';
+import { isPattern } from '../../glob.ts';
+import { isEdgeOnlyHeader, isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
+import { asOriginReads } from '../../http/forwarding/header-names.ts';
+import { checkedString } from './checked-string.ts';
+import * as rules from './field-rules.ts';
+import { getOwn, isJsonObject } from './json.ts';
+import { poolName } from './names.ts';
+import { type Path, type ReportIssue, refuseRepeatedNames } from './refuse.ts';
+
+/** Despite their prefix, these name a user and not a hop. oauth2-proxy and traefik-forward-auth send them. */
+const FORWARDED_IDENTITY = /^x-forwarded-(?:user|email|groups|preferred-username|access-token)$/;
+/** These describe a message's body, or select a part or a version of the response. */
+const OF_THE_MESSAGE = /^(?:content-.*|if-.*|range|expect|set-cookie)$/;
+
+function copiedHeaderProblem(name: string): string | null {
+  if (isPattern(name)) return 'must be a header name, not a pattern';
+  const read = asOriginReads(name.toLowerCase());
+  const problem = rules.requestHeaderNameProblem(name) ?? rules.requestHeaderNameProblem(read);
+  if (problem !== null) return problem;
+  if (isEdgeOnlyHeader(read) || (isForwardingHeader(read) && !FORWARDED_IDENTITY.test(read)))
+    return `must not be ${read}: it is a forwarding header, which the edge controls`;
+  return OF_THE_MESSAGE.test(read) ? `must not be ${read}: it describes a message, not a user` : null;
+}
+
+export const forwardAuthSchema = z
+  .strictObject({
+    pool: poolName.describe('Pool of the auth service. It must not have a `fallbackPool`.'),
+    path: checkedString(rules.requestPathProblem, 'Path and optional query to request from the service.'),
+    copyHeaders: z
+      .array(checkedString(copiedHeaderProblem, 'Header name.'))
+      .max(16)
+      .default([])
+      .describe(
+        "Headers of the service's response to set on the request to the origin. They are removed from " +
+          "clients' requests on all routes.",
+      ),
+  })
+  .describe(
+    'Ask an auth service about each request, including cache hits. A 2xx admits the request, a 3xx or 4xx ' +
+      'goes to the client, and anything else gives 503.',
+  );
+
+/** `route` and `pools` are unvalidated. `path` leads to the route. */
+export function checkForwardAuth(route: unknown, pools: unknown, path: Path, refuse: ReportIssue): void {
+  const forwardAuth = getOwn(route, 'forwardAuth');
+  const pool = getOwn(forwardAuth, 'pool');
+  if (typeof pool === 'string' && getOwn(getOwn(pools, pool), 'fallbackPool') !== undefined) {
+    refuse(
+      [...path, 'forwardAuth', 'pool'],
+      'must be a pool without `fallbackPool`: a 200 from the fallback would admit every client',
+    );
+  }
+  const copied = getOwn(forwardAuth, 'copyHeaders');
+  if (!Array.isArray(copied)) return;
+  const copiedPath = [...path, 'forwardAuth', 'copyHeaders'];
+  refuseRepeatedNames(copied, copiedPath, refuse);
+  const setHeaders = getOwn(getOwn(route, 'request'), 'setHeaders');
+  const read = (name: string): string => asOriginReads(name.toLowerCase());
+  const set = new Set(isJsonObject(setHeaders) ? Object.keys(setHeaders).map(read) : []);
+  copied.forEach((name: unknown, index) => {
+    if (typeof name === 'string' && set.has(read(name)))
+      refuse([...copiedPath, index], 'must not be a header that `request.setHeaders` sets too');
+  });
+}

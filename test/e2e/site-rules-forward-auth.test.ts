@@ -1,0 +1,391 @@
+// The `forwardAuth` of a route: what the auth service is asked, what its response does, and what the cache may share.
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import { closedUrl } from '../support/closed-url.ts';
+import { type LocalServer, startLocalServer } from '../support/local-server.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { basic, hashOf } from '../support/site-passwords.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
+import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
+
+/** Neither name looks like a credential, so only `copyHeaders` makes it one. */
+const forwardAuth = { pool: 'auth', path: '/verify?site=1', copyHeaders: ['X-Who', 'X-Role'] };
+const cache = { enabled: true };
+const ROLES: Record<string, string> = { ann: 'staff', bob: 'staff', eve: 'guest' };
+
+/** What the service does for a client that sends `X-Act`. */
+const ACTS: Record<string, (response: ServerResponse) => unknown> = {
+  fail: (response) => response.writeHead(500).end('secret cause'),
+  drop: (response) => response.destroy(),
+  hang: () => {},
+  latin1: (response) => response.writeHead(200, { 'x-who': 'Jos\xe9' }).end(),
+  long: (response) => response.writeHead(403).end('x'.repeat(100_000)),
+  stall: (response) => response.writeHead(403).write('par'),
+  redirect: (response) => response.writeHead(302, { location: `${auth.url}/login` }).end(),
+};
+
+/** The client names its user in `X-Login`. A cookie would keep pages apart by itself. */
+function authenticate({ headers }: IncomingMessage, response: ServerResponse): unknown {
+  const act = ACTS[String(headers['x-act'])];
+  if (act) return act(response);
+  const user = String(headers['x-login']);
+  if (!headers['x-login']) {
+    const challenge = { 'www-authenticate': 'Bearer', 'set-cookie': ['a=1', 'b=2'], 'x-internal': '1' };
+    const head = { ...challenge, 'content-type': 'text/plain', 'cache-control': 'max-age=600' };
+    return response.writeHead(401, head).end('sign in');
+  }
+  const role = ROLES[user] && { 'x-role': ROLES[user], authorization: `Bearer for-${user}` };
+  return response.writeHead(200, { 'x-who': user, ...role, 'set-cookie': `renewed=${user}` }).end('ok');
+}
+
+/** The origin waits for this before it responds. */
+let gate: Promise<unknown> | undefined;
+
+/** The query holds the response's headers. */
+async function servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const headers = Object.fromEntries(new URL(request.url ?? '', 'http://any').searchParams);
+  const body = await text(request);
+  await gate;
+  const isSame = headers.etag !== undefined && request.headers['if-none-match'] === headers.etag;
+  const page = `for ${request.headers['x-who']}${body}`;
+  response.writeHead(isSame ? 304 : 200, headers).end(isSame ? undefined : page);
+}
+
+let product: Product;
+let auth: LocalServer;
+let app: LocalServer;
+let shadow: LocalServer;
+beforeAll(async () => {
+  auth = await startLocalServer(authenticate);
+  app = await startLocalServer(servePage);
+  shadow = await startLocalServer((_, response) => response.end());
+  const sockets = new WebSocketServer({ noServer: true });
+  app.server.on('upgrade', (request, socket, head) =>
+    sockets.handleUpgrade(request, socket, head, (client) => client.send(`for ${request.headers['x-who']}`)),
+  );
+  const pool = (url: string, more = {}) => ({ backends: [{ id: 'a', url }], ...more });
+  const patient = { retry: { attemptsMax: 1 }, outlier: { maxEjectedRatio: 0 } };
+  const route = (id: string, more = {}) => ({
+    id,
+    match: { paths: [`/${id}/*`] },
+    forwardAuth,
+    cache,
+    ...more,
+  });
+  const asking = (id: string) => route(id, { forwardAuth: { ...forwardAuth, pool: id } });
+  product = await startProduct({
+    config: {
+      pools: {
+        app: pool(app.url),
+        shadow: pool(shadow.url),
+        auth: pool(auth.url, patient),
+        socket: pool(auth.url, { ...patient, passHost: true }),
+        hasty: pool(auth.url, { ...patient, timeouts: { attemptMs: 200 } }),
+        impatient: pool(auth.url, { ...patient, timeouts: { idleMs: 200 } }),
+        dead: pool(await closedUrl(), patient),
+        empty: { backends: [] },
+      },
+      routeDefaults: { pool: 'app' },
+      routes: [
+        route('app'),
+        ...['socket', 'hasty', 'impatient', 'dead', 'empty'].map(asking),
+        route('lax', { cache: { ...cache, shareWithCredentials: true, defaultTtlSeconds: 600 } }),
+        route('roles', {
+          forwardAuth: { ...forwardAuth, copyHeaders: ['X-Role'] },
+          cache: { ...cache, key: { headers: ['X-Role'] } },
+        }),
+        route('token', { forwardAuth: { ...forwardAuth, copyHeaders: ['Authorization'] } }),
+        route('edited', {
+          request: {
+            stripPathPrefix: '/edited',
+            addPathPrefix: '/v2',
+            keepCookies: [],
+            removeHeaders: ['X-*'],
+            setHeaders: { 'Api-Secret': 'of the app' },
+          },
+          response: { setHeaders: { 'Cache-Control': 'public, max-age=60' } },
+        }),
+        route('pages', { errorPages: { 401: { status: 302, headers: { Location: '/in?rd={path}' } } } }),
+        route('mirrored', { mirror: { pool: 'shadow' } }),
+        route('ruled', {
+          basicAuth: { users: { team: hashOf('secret') } },
+          cors: { origins: ['https://app.test'] },
+        }),
+        { id: 'claimed', match: { headers: { 'X-Role': 'staff' } }, respond: { status: 418 } },
+        { id: 'open', cache },
+      ],
+      shards: { count: 1, replicas: 1, regions: ['weur'] },
+    },
+  });
+});
+afterAll(async () => {
+  await product?.stop();
+  for (const server of [auth, app, shadow]) server?.stop();
+});
+
+const send = (path: string, user?: string, { headers, ...more }: EdgeRequest = {}) =>
+  requestEdge(product.url, 'site.test', {
+    path,
+    ...more,
+    headers: { ...(user && { 'x-login': user }), ...headers },
+  });
+const page = async (...request: Parameters<typeof send>) => (await send(...request)).body.toString();
+const withHeaders = (path: string, headers: Record<string, string>) =>
+  `${path}?${new URLSearchParams(headers)}`;
+const controlled = (path: string, directives: string) => withHeaders(path, { 'cache-control': directives });
+const hit = (path: string, user?: string) =>
+  waitUntil(async () => {
+    const response = await send(path, user);
+    return String(response.headers['cache-status']).includes('; hit') ? response : null;
+  });
+const fetchesOf = (path: string, server = app) => server.requests.filter(({ url }) => url === path);
+const questionsAbout = (path: string) =>
+  auth.requests.filter(({ headers }) => headers['x-forwarded-uri'] === path);
+
+describe('the request to the service', () => {
+  it.each(['app', 'socket'])(
+    'is a GET without a body, and the upload reaches the origin (%s)',
+    async (id) => {
+      const path = `/${id}/upload?a=1`;
+      const headers = {
+        'content-type': 'text/plain',
+        'if-match': '"1"',
+        range: 'bytes=0-1',
+        cookie: 'session=1',
+        'x-forwarded-uri': '/public',
+        x_forwarded_method: 'GET',
+        'x-original-uri': '/public',
+        'x-original-anything': '1',
+      };
+      expect(await page(path, 'ann', { method: 'PUT', headers, body: ', uploaded' })).toBe(
+        'for ann, uploaded',
+      );
+      const [question, ...others] = questionsAbout(path);
+      expect(others).toEqual([]);
+      expect([question?.method, question?.url]).toEqual(['GET', '/verify?site=1']);
+      const asked = question?.headers ?? {};
+      expect(asked).toMatchObject({
+        cookie: 'session=1',
+        'x-forwarded-method': 'PUT',
+        'x-forwarded-host': 'site.test',
+      });
+      expect(
+        Object.keys(asked).filter((name) => /^(content|if|range|transfer|x-original|x_)/.test(name)),
+      ).toEqual([]);
+    },
+  );
+
+  it("has none of the route's changes, which do not remove the identity either", async () => {
+    const response = await send('/edited/x', 'ann', { headers: { cookie: 'session=1' } });
+    expect(response.body.toString()).toBe('for ann');
+    expect(response.headers['cache-control']).toBe('max-age=60, private');
+    const [question] = questionsAbout('/edited/x');
+    expect([question?.url, question?.headers.cookie]).toEqual(['/verify?site=1', 'session=1']);
+    expect(question?.headers['api-secret']).toBeUndefined();
+    expect(fetchesOf('/v2/x')[0]?.headers['api-secret']).toBe('of the app');
+  });
+
+  it('follows basic auth, has no password, and is not sent for a preflight', async () => {
+    const headers = { origin: 'https://app.test', 'access-control-request-method': 'PUT' };
+    expect((await send('/ruled/x', undefined, { method: 'OPTIONS', headers })).status).toBe(204);
+    expect((await send('/ruled/x', 'ann')).status).toBe(401);
+    expect(questionsAbout('/ruled/x')).toEqual([]);
+    expect(await page('/ruled/x', 'ann', { headers: basic('team:secret') })).toBe('for ann');
+    expect(questionsAbout('/ruled/x').map(({ headers }) => headers.authorization)).toEqual([undefined]);
+  });
+
+  it('is not mirrored, and a mirror gets only admitted requests', async () => {
+    await send('/mirrored/denied', undefined, { headers: { 'x-who': 'root' } });
+    await send('/mirrored/admitted', 'ann', { headers: { 'x-who': 'root' } });
+    await waitUntil(() => fetchesOf('/mirrored/admitted', shadow).length > 0);
+    expect(shadow.requests.map(({ url, headers }) => [url, headers['x-who']])).toEqual([
+      ['/mirrored/admitted', 'ann'],
+    ]);
+  });
+
+  it('is not sent by explain, which finds the cached response', async () => {
+    const path = controlled('/app/explained', 'public, max-age=600');
+    await hit(path, 'ann');
+    const explained = await waitUntil(async () => {
+      const result = await product.api.explain({ url: `http://site.test${path}` });
+      return result.cache.decision === 'hit' ? result : null;
+    });
+    expect(explained.rules).toMatchObject([{ rule: 'forward-auth', passes: true }]);
+    expect(questionsAbout(path).filter(({ headers }) => !headers['x-login'])).toEqual([]);
+  });
+});
+
+describe('a denial', () => {
+  it.each(['app', 'socket'])('reaches the client with some of its headers (%s)', async (id) => {
+    const { status, headers, body } = await send(`/${id}/denied`, undefined, { method: 'POST', body: 'x' });
+    expect([status, body.toString()]).toEqual([401, 'sign in']);
+    expect(headers).toMatchObject({
+      'www-authenticate': 'Bearer',
+      'set-cookie': ['a=1', 'b=2'],
+      'content-type': 'text/plain',
+      'cache-control': 'no-store',
+    });
+    expect(headers['x-internal']).toBeUndefined();
+    expect(fetchesOf(`/${id}/denied`)).toEqual([]);
+  });
+
+  it("keeps its Location, and gets no TTL from the route's headers", async () => {
+    const { status, headers } = await send('/edited/y', undefined, { headers: { 'x-act': 'redirect' } });
+    expect([status, headers.location]).toEqual([302, `${auth.url}/login`]);
+    expect(headers['cache-control']).toBe('no-store');
+  });
+
+  it('has at most 64 KiB of body, and none if that stalls', async () => {
+    for (const path of ['/app/x', '/socket/x'])
+      expect(await page(path, undefined, { headers: { 'x-act': 'long' } })).toHaveLength(65_536);
+    const stalled = await send('/impatient/x', undefined, { headers: { 'x-act': 'stall' } });
+    expect([stalled.status, stalled.body.length]).toEqual([403, 0]);
+  });
+
+  it('is replaced by an error page', async () => {
+    const { status, headers } = await send('/pages/x');
+    expect([status, headers.location, headers['set-cookie']]).toEqual([
+      302,
+      '/in?rd=%2Fpages%2Fx',
+      ['a=1', 'b=2'],
+    ]);
+  });
+
+  it('applies to equivalent URLs', async () => {
+    for (const path of ['/APP/x', '//app/x', '/app%2Fx']) {
+      expect((await send(path)).status, path).toBe(401);
+      expect(await page(path, 'ann'), path).toBe('for ann');
+    }
+  });
+
+  it('applies to a WebSocket handshake', async () => {
+    const open = (headers = {}) => new WebSocket(`${product.url.replace('http', 'ws')}/app/ws`, { headers });
+    const [error] = await once(open(), 'error');
+    expect(error.message).toContain('401');
+    const socket = open({ 'x-login': 'ann', 'x-who': 'root' });
+    onTestFinished(() => socket.terminate());
+    expect(String((await once(socket, 'message'))[0])).toBe('for ann');
+  });
+});
+
+describe('a service that gives no verdict', () => {
+  const unavailable = { status: 503, code: 'auth-unavailable' };
+
+  it.each(['fail', 'drop', 'latin1'])('gives 503 instead of a fresh or stale response (%s)', async (act) => {
+    const directives = 'public, max-age=2, stale-while-revalidate=3600, stale-if-error=3600';
+    const path = controlled(`/app/${act}`, directives);
+    const failing = () => problemOf(send(path, 'ann', { headers: { 'x-act': act } }));
+    await hit(path, 'ann');
+    expect(await failing()).toMatchObject(unavailable);
+    await outlast(2_000);
+    expect(await failing()).toMatchObject(unavailable);
+    expect((await send(path, 'ann')).headers['cache-status']).toContain('; hit');
+  });
+
+  it.each(['hasty', 'dead', 'empty'])('gives 503 and tells only the operator why (%s)', async (id) => {
+    const response = send(`/${id}/x`, 'ann', { headers: { 'x-act': 'hang' } });
+    expect(await problemOf(response)).toMatchObject(unavailable);
+    expect((await response).body.toString()).not.toContain(id);
+    expect(fetchesOf(`/${id}/x`)).toEqual([]);
+    await waitUntil(async () => {
+      const { events } = (await (await product.admin('/v1/events')).json()) as { events: { type: string }[] };
+      return events.some(
+        (one) => one.type === 'request-failed' && JSON.stringify(one).includes('auth-unavailable'),
+      );
+    });
+  });
+});
+
+describe("a client's own identity headers", () => {
+  const forged = { 'x-who': 'root', 'x-role': 'staff', x_role: 'staff', 'x.role': 'staff' };
+  const identityIn = ({ headers }: IncomingMessage) =>
+    Object.entries(headers).filter(([name]) => /who|role/.test(name));
+
+  it('reach neither the service nor the origin, also if the service sends none', async () => {
+    await send('/app/forged', 'nobody', { headers: { ...forged, connection: 'x-who' } });
+    expect(questionsAbout('/app/forged').map(identityIn)).toEqual([[]]);
+    expect(fetchesOf('/app/forged').map(identityIn)).toEqual([[['x-who', 'nobody']]]);
+  });
+
+  it('match no route and reach no origin of an open route', async () => {
+    expect((await send('/forged', undefined, { headers: forged })).status).toBe(200);
+    expect(fetchesOf('/forged').map(identityIn)).toEqual([[]]);
+  });
+
+  it('do not include Authorization, which is replaced after the service has seen it', async () => {
+    const headers = { authorization: 'Bearer own' };
+    for (const user of ['ann', 'nobody']) await send('/token/x', user, { headers });
+    await send('/token', 'ann', { headers });
+    await send('/with-token', undefined, { headers });
+    const tokens = (requests: readonly IncomingMessage[]) => requests.map((one) => one.headers.authorization);
+    expect(tokens(questionsAbout('/token/x'))).toEqual(['Bearer own', 'Bearer own']);
+    expect(tokens(fetchesOf('/token/x'))).toEqual(['Bearer for-ann', undefined]);
+    expect(tokens(fetchesOf('/with-token'))).toEqual(['Bearer own']);
+  });
+});
+
+describe('the cache', () => {
+  it.each(['public, max-age=600', 's-maxage=600', 'max-age=600, must-revalidate'])(
+    'shares "%s" among admitted clients, each with its own cookie',
+    async (directives) => {
+      const path = controlled('/app/asset', directives);
+      await hit(path, 'ann');
+      const [fetches, questions] = [fetchesOf(path).length, questionsAbout(path).length];
+      const { headers } = await send(path, 'nobody');
+      expect(headers['cache-status']).toContain('; hit');
+      expect(headers['set-cookie']).toEqual(['renewed=nobody']);
+      expect(headers['cache-control']).toMatch(/^(?!.*(public|s-maxage)).*private$/);
+      expect((await send(path)).status).toBe(401);
+      expect([fetchesOf(path).length, questionsAbout(path).length]).toEqual([fetches, questions + 2]);
+    },
+  );
+
+  const PERSONAL: Record<string, string>[] = [
+    {},
+    { 'cache-control': 'max-age=600' },
+    { 'cache-control': 'max-age=1, stale-while-revalidate=600', age: '5' },
+    { 'cache-control': 'public, max-age=0, stale-while-revalidate=600' },
+    { 'cache-control': 'no-cache', etag: '"same"' },
+    { 'cache-control': 'public, max-age=600', vary: 'X-Who', etag: '"same"' },
+  ];
+  it.each(PERSONAL)("gives nobody another user's page with %j", async (headers) => {
+    for (const base of ['/app/own', '/lax/own', '/APP/own']) {
+      const path = withHeaders(base, headers);
+      for (const user of ['ann', 'ann', 'bob', 'ann', 'eve'])
+        expect(await page(path, user), path).toBe(`for ${user}`);
+    }
+  });
+
+  it('says why it does not store a page', async () => {
+    const { headers } = await send(controlled('/app/why', 'max-age=600'), 'ann');
+    expect(headers['cache-status']).toContain('detail=authorization');
+  });
+
+  it('does not share a fetch of a page among users who wait for it', async () => {
+    const path = controlled('/lax/crowd', 'max-age=600');
+    const users = ['ann', 'bob', 'eve', 'joe'];
+    gate = waitUntil(() => questionsAbout(path).length === users.length);
+    const pages = await Promise.all(users.map((user) => page(path, user)));
+    expect(pages).toEqual(users.map((user) => `for ${user}`));
+  });
+
+  it('revalidates in the background as the admitted user', async () => {
+    const path = controlled('/app/stale', 'public, max-age=2, stale-while-revalidate=600');
+    await hit(path, 'ann');
+    await waitUntil(async () => (await page(path, 'bob')) === 'for bob');
+    expect(fetchesOf(path).filter(({ headers }) => !headers['x-who'])).toEqual([]);
+  });
+
+  it('stores a page once for each role in the key', async () => {
+    const path = controlled('/roles/x', 'max-age=600');
+    await hit(path, 'ann');
+    expect((await send(path, 'bob')).headers['cache-status']).toContain('; hit');
+    expect(
+      (await send(path, 'eve', { headers: { 'x-role': 'staff' } })).headers['cache-status'],
+    ).not.toContain('; hit');
+    expect(fetchesOf(path).at(-1)?.headers['x-role']).toBe('guest');
+  });
+});

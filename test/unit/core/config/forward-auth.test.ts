@@ -1,0 +1,79 @@
+// The validation of `forwardAuth`.
+import { expect, it } from 'vitest';
+import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
+import { REDACTED, redactConfig } from '../../../../core/config/secrets.ts';
+import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+
+const backends = [{ id: 'a', url: 'https://a.test' }];
+const pools = { app: { backends }, auth: { backends } };
+const protectedRoute = (settings: object, more = {}) => ({
+  id: 'app',
+  pool: 'app',
+  forwardAuth: { pool: 'auth', path: '/verify', ...settings },
+  ...more,
+});
+
+function refusedIn(route: object, morePools = {}): string[] {
+  const result = parseConfig({ pools: { ...pools, ...morePools }, routes: [route] });
+  return result.ok ? [] : result.errors.map(({ path }) => path);
+}
+
+function warnedOfIn(...routes: object[]): string[] {
+  const result = parseConfig({ pools, routes });
+  if (!result.ok) throw new Error(JSON.stringify(result.errors));
+  return warningsAbout(result).map(({ path }) => path);
+}
+
+it('accepts the headers that auth services send, and counts their pool as used', () => {
+  const copyHeaders = ['Remote-User', 'X-Forwarded-User', 'X-Auth-Request-Email', 'Authorization', 'Cookie'];
+  expect(warnedOfIn(protectedRoute({ copyHeaders }))).toEqual([]);
+});
+
+it.each([
+  ...['Connection', 'Transfer-Encoding', 'Content-Length', 'content_length', 'Host', 'Via', 'Range'],
+  ...['X-Forwarded-For', 'X_Forwarded_Host', 'X-Real-IP', 'Forwarded', 'Roundel-Explain', 'Remote-*', 'a b'],
+])('refuses to copy %s', (name) => {
+  expect(refusedIn(protectedRoute({ copyHeaders: [name] }))).toEqual([
+    'routes[0].forwardAuth.copyHeaders[0]',
+  ]);
+});
+
+it.each([
+  ['pool', { pool: 'missing' }],
+  ['pool', { pool: 'falling' }],
+  ['path', { path: 'verify' }],
+  ['path', { path: undefined }],
+  ['copyHeaders', { copyHeaders: Array.from({ length: 17 }, (_, n) => `X-${n}`) }],
+  ['copyHeaders[1]', { copyHeaders: ['X-A', 'x-a'] }],
+  ['copyHeaders[0]', { copyHeaders: ['x_set'] }],
+])('refuses a bad %s: %j', (field, settings) => {
+  const route = protectedRoute(settings, { request: { setHeaders: { 'X-Set': '1' } } });
+  expect(refusedIn(route, { falling: { backends, fallbackPool: 'app' } })).toEqual([
+    `routes[0].forwardAuth.${field}`,
+  ]);
+});
+
+it('warns of a user name in the cache key, but not of a role', () => {
+  const copyHeaders = ['Remote-Groups', 'Remote-User'];
+  const cache = { enabled: true, key: { headers: copyHeaders } };
+  expect(warnedOfIn(protectedRoute({ copyHeaders }, { cache }))).toEqual(['routes[0].cache.key.headers[1]']);
+});
+
+it('warns of a rate limit by a copied header', () => {
+  const rateLimit = { requests: 1, key: ['header:remote-user'] };
+  expect(warnedOfIn(protectedRoute({ copyHeaders: ['Remote-User'] }, { rateLimit }))).toEqual([
+    'routes[0].rateLimit.key[0]',
+  ]);
+});
+
+it('warns if only https is protected', () => {
+  const open = { id: 'open', pool: 'app' };
+  expect(warnedOfIn(protectedRoute({}, { match: { schemes: ['https'] } }), open)).toHaveLength(1);
+  expect(warnedOfIn(protectedRoute({}, { match: { paths: ['/a/*'] } }), open)).toEqual([]);
+});
+
+it("redacts the path's query", () => {
+  const document = { pools, routes: [protectedRoute({ path: '/verify?key=1' })] } as ConfigDocument;
+  expect(redactConfig(document).routes?.[0]).toMatchObject({ forwardAuth: { path: `/verify?${REDACTED}` } });
+});
