@@ -13,6 +13,7 @@ const PROGRAMS = {
   },
   haproxy: { variable: 'ROUNDEL_TEST_HAPROXY', aliases: [] },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
+  'oauth2-proxy': { variable: 'ROUNDEL_TEST_OAUTH2_PROXY', aliases: [] },
   promtool: { variable: 'ROUNDEL_TEST_PROMTOOL', aliases: [] },
   // A Python that has redis-py. Debian installs it for its own, which need not be the first on PATH.
   'python3-redis': { variable: 'ROUNDEL_TEST_PYTHON', aliases: ['python3'] },
@@ -28,6 +29,9 @@ export function needs(program: Program): TestOptions {
   const isCi = !['', '0', 'false'].includes(process.env.CI ?? '');
   return onlyIf(isCi || find(program) !== null, missing(program));
 }
+
+/** Like `needs`, but skips under CI too: for a program that Debian does not package. */
+export const wants = (program: Program): TestOptions => onlyIf(find(program) !== null, missing(program));
 
 /** Throws if the program is missing, so call it inside a test or hook. */
 export function programPath(program: Program): string {

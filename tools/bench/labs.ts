@@ -9,6 +9,7 @@ import { cacheTable } from './cache/cache-table.ts';
 import { runCache } from './cache/run-cache.ts';
 import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
 import { type Lab, withOutput } from './define-lab.ts';
+import { runForwardAuth } from './forward-auth/run-forward-auth.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
 import { largeConfigTable, runLargeConfig, TABLES } from './large-config/run-large-config.ts';
@@ -269,6 +270,12 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'RESP and REST with one process, REST with three',
     ],
     run: withOutput(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
+  },
+  'forward-auth': {
+    summary: 'CPU time of a hit that an auth service must admit beside an open hit, on plain workerd',
+    notInQuick: 'it measures one optional rule',
+    workloads: ['hits in memory of 1 KiB over 32 connections in a closed loop, contenders in turn'],
+    run: withOutput(runForwardAuth, singleComparisonText),
   },
   'redis-stalls': {
     summary: 'the longest delay of a cached page beside the most expensive Redis requests, on plain workerd',

@@ -135,6 +135,25 @@ export const SITE_RULES: readonly Scenario[] = [
       expect(await site.statuses(...requests)).toEqual([200, 401, 401, 200]);
     },
   },
+  {
+    rows: ['auth_request /auth', 'forward_auth other'],
+    async run(site) {
+      const verify = async (answer: string) => {
+        site.script('/verify', answer);
+        const { status, headers, reached } = await site.send({ headers: { 'remote-user': 'root' } });
+        const users = reached
+          .filter(({ origin }) => origin !== 'c')
+          .map(({ headers }) => headers['remote-user']);
+        return [status, headers['www-authenticate'], users];
+      };
+      expect(await verify('200\nRemote-User: ann\n\n')).toEqual([200, undefined, ['ann']]);
+      expect(await verify('200\n\n')).toEqual([200, undefined, [undefined]]);
+      expect(await verify('401\nWWW-Authenticate: Bearer\n\n')).toEqual([401, 'Bearer', []]);
+      expect(await verify('403\n\n')).toEqual([403, undefined, []]);
+      expect(await verify('302\nLocation: /login\n\n')).toEqual([site.edge ? 302 : 500, undefined, []]);
+      expect(await verify('500\n\n')).toEqual([site.edge ? 503 : 500, undefined, []]);
+    },
+  },
   rateLimit(['limit_req_zone'], 503),
   rateLimit(['sc_http_req_rate'], 429),
   {
