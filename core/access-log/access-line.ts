@@ -11,6 +11,8 @@ export interface LoggedRequest {
   readonly method: string;
   /** The client's scheme and host, and the target as it was sent. */
   readonly url: string;
+  /** The path that the response came from, if a route rewrote the request. */
+  readonly rewrittenTo?: string | undefined;
   readonly status: number;
   /** Null or NaN if the response did not declare its length. */
   readonly bytes: number | null;
@@ -41,7 +43,7 @@ export class AccessLines {
    * O(length).
    */
   formatLine(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
-    const { url, status, bytes, durationMs, attempts, fields } = request;
+    const { url, status, bytes, durationMs, attempts, fields, rewrittenTo } = request;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
     const path = redactQueryValues(target, query);
     const { requestId, clientIp, method, route, pool, backend, cache } = request;
@@ -54,7 +56,8 @@ export class AccessLines {
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
       `"attempts":${attempts},"cache":"${text.cache}"${sampleRatio < 1 ? `,"sampleRatio":${sampleRatio}` : ''}`;
     const traceparent = fieldValue(fields, 'traceparent');
-    const traced = traceparent === undefined ? line : `${line},"traceparent":${escaped(traceparent)}`;
+    const routed = rewrittenTo === undefined ? line : `${line},"rewrittenTo":${escaped(rewrittenTo)}`;
+    const traced = traceparent === undefined ? routed : `${routed},"traceparent":${escaped(traceparent)}`;
     return headers.length === 0 ? `${traced}}` : `${traced}${headersOf(fields, headers)}}`;
   }
 

@@ -29,6 +29,24 @@ const decisionFields = {
   rules: z
     .array(z.object({ rule: z.string(), passes: z.boolean(), reason: z.string() }))
     .describe("The route's rules in evaluation order, up to the one that ended the request."),
+  rewrite: z
+    .object({
+      route: z.string().describe('The route that has the `rewrite`.'),
+      onStatus: z.array(z.int()).describe('Empty if the rewrite is unconditional.'),
+      keepStatus: z.boolean(),
+      candidates: z.array(
+        z.object({
+          path: z.string().nullable().describe('Null if it is invalid, as with a dot segment.'),
+          route: z.string().nullable(),
+        }),
+      ),
+    })
+    .optional()
+    .describe('The paths that the request is or may be rewritten to, in order.'),
+  rewrittenTo: z
+    .string()
+    .optional()
+    .describe('The new path, which the other fields describe. `rules` has those of both routes.'),
   removed: z
     .object({ cookies: z.array(z.string()), query: z.array(z.string()) })
     .optional()

@@ -7,7 +7,12 @@ import { formsOf, type JsonSchema, routeJsonSchema } from './schema/route-json-s
 /**
  * For each field that a route may set itself, the defaults that it then does not inherit, because they would conflict.
  */
-const EXCLUDED_BY = { respond: ['pool', 'split', 'mirror'], pool: ['respond'], split: ['respond'] };
+const EXCLUDED_BY = {
+  respond: ['pool', 'split', 'mirror', 'rewrite'],
+  pool: ['respond'],
+  split: ['respond'],
+  rewrite: ['respond'],
+};
 
 /**
  * The document with effective routes and without `routeDefaults`. It need not be valid: mistakes stay in it for the

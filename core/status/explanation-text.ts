@@ -8,6 +8,20 @@ const PASSED_OVER_MAX = 20;
 export const isEdgeResponse = ({ passes, reason }: Explained['rules'][number]): boolean =>
   !passes && reason.startsWith('the edge answers');
 
+/** Where the request was rewritten to, or may be; null if nowhere. */
+export function rewriteText({ rewrite, rewrittenTo }: Explained): { what: string; why: string } | null {
+  if (rewrite === undefined) return null;
+  const { route, onStatus, keepStatus, candidates } = rewrite;
+  const paths = candidates.map(({ path, route }) =>
+    path === null ? 'an invalid path' : `${path} (${route === null ? 'no route' : `route ${route}`})`,
+  );
+  const when = onStatus.length === 0 ? '' : `, after status ${onStatus.join(' or ')}`;
+  return {
+    what: rewrittenTo ?? (paths.join(', then ') || 'no other path'),
+    why: `by route ${route}${when}${keepStatus ? ', which is kept' : ''}`,
+  };
+}
+
 /** Empty if nothing was removed. */
 export function removedText({ removed }: Explained): string {
   return [

@@ -3,7 +3,12 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
-import { isEdgeResponse, passedOverRows, removedText } from '../../core/status/explanation-text.ts';
+import {
+  isEdgeResponse,
+  passedOverRows,
+  removedText,
+  rewriteText,
+} from '../../core/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type CliInvocation, statusText } from '../../core/status/status-text.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
@@ -157,9 +162,11 @@ export function explanationText(explained: Explained): string {
   const { route, cache, pool, chosen, rules = [], candidates, location, plan } = explained;
   const last = rules.at(-1);
   const removed = removedText(explained);
+  const rewrite = rewriteText(explained);
   const timeouts = Object.entries(plan?.timeouts ?? {}).map(([name, ms]) => `${name} ${ms}`);
   const lines = [
     `route    ${route === null ? 'none: the request gets 404' : plain(route)}`,
+    rewrite !== null && `rewrite  ${plain(rewrite.what)}, ${plain(rewrite.why)}`,
     ...rules.map((line) => {
       const result = isEdgeResponse(line) ? '' : line.passes ? 'passes, ' : 'refused, ';
       return `rule     ${plain(line.rule)}: ${result}${plain(line.reason)}`;

@@ -9,6 +9,7 @@ import { covers, type Scenario } from '../migration/scenario.ts';
 import { BALANCING } from '../migration/scenarios/balancing.ts';
 import { CACHING } from '../migration/scenarios/caching.ts';
 import { FORWARDING } from '../migration/scenarios/forwarding.ts';
+import { REWRITES } from '../migration/scenarios/rewrites.ts';
 import { SITE_RULES } from '../migration/scenarios/site-rules.ts';
 import { type OriginId, type ProxyUnderTest, Site } from '../migration/site.ts';
 import { closedUrl } from '../support/closed-url.ts';
@@ -17,7 +18,7 @@ import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 
-const SCENARIOS = [...BALANCING, ...CACHING, ...FORWARDING, ...SITE_RULES];
+const SCENARIOS = [...BALANCING, ...CACHING, ...FORWARDING, ...REWRITES, ...SITE_RULES];
 const closed = await closedUrl();
 const running: { stop(): Promise<void> }[] = [];
 afterAll(() => Promise.all(running.map((server) => server.stop())));

@@ -41,8 +41,17 @@ export function edgeConfig(all: readonly PreparedRow[]): ConfigDocument {
   return { pools, routes, ...(routeDefaults && { routeDefaults }) } as ConfigDocument;
 }
 
+/** The document root. */
+export const NGINX_ROOT = {
+  'sorry.html': SORRY,
+  'index.html': 'home',
+  'about.html': 'about',
+  'docs/index.html': 'docs',
+  'assets/app.js': 'script',
+};
+
 /** Relative to the document root. */
-export const NGINX_FILES = { 'sorry.html': SORRY, '../users': `${USER.name}:{PLAIN}${USER.password}\n` };
+export const NGINX_FILES = { ...NGINX_ROOT, '../users': `${USER.name}:{PLAIN}${USER.password}\n` };
 
 const IN_HTTP = /^(geo|split_clients|limit_req_zone) /;
 const IN_UPSTREAM = /^(server|least_conn|ip_hash|hash)\b/;

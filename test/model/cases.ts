@@ -14,6 +14,8 @@ export interface Case extends Exchange {
   readonly possibleGuards: readonly Route[];
   /** What origins received because of it, mirrors and background refreshes included. */
   readonly deliveries: readonly Delivery[];
+  /** What they received before it was rewritten. These are not in `deliveries`. */
+  readonly firstDeliveries: readonly Delivery[];
   readonly isHit: boolean;
 }
 
@@ -41,8 +43,13 @@ export function casesOf(history: History): Case[] {
   const { site, exchanges, deliveries: all } = history;
   return exchanges.map((exchange) => {
     const { request, period, source, headers } = exchange;
-    const route = routeOf(period, request);
-    const deliveries = all.filter(({ requestId }) => requestId === request.id);
+    const { via } = request;
+    const first = via ? [via.route] : [];
+    const route =
+      via && !source && headers['x-route'] === via.route.id ? via.route : routeOf(period, request);
+    const caused = all.filter(({ requestId }) => requestId === request.id);
+    const firstDeliveries = caused.filter(({ target }) => via && target.startsWith(via.prefix));
+    const deliveries = caused.filter((sent) => !firstDeliveries.includes(sent));
     // Origins serve HEAD with their handler for GET.
     const asGet = request.method === 'HEAD' ? { ...request, method: 'GET' } : request;
     const reached = source ? [source, ...deliveries] : deliveries;
@@ -50,13 +57,17 @@ export function casesOf(history: History): Case[] {
       ...new Set(
         reached.flatMap(({ resource }) => [
           route,
+          ...first,
           guardOf(site, period, request, resource),
           guardOf(site, period, asGet, resource),
         ]),
       ),
     ];
-    const possibleGuards =
-      request.isOrdinary && !request.claimedHost ? [route, routeOf(period, asGet)] : period.routes;
+    const ofPath =
+      request.isOrdinary && !request.claimedHost
+        ? [routeOf(period, request), routeOf(period, asGet)]
+        : period.routes;
+    const possibleGuards = [...first, ...ofPath];
     const isHit = /; hit/.test(headers['cache-status'] ?? '');
     return {
       ...exchange,
@@ -67,6 +78,7 @@ export function casesOf(history: History): Case[] {
       guards,
       possibleGuards,
       deliveries,
+      firstDeliveries,
       isHit,
     };
   });

@@ -26,7 +26,8 @@ export function* cors(one: Case): Faults {
       yield `CORS without cors: ${granted}`;
     return;
   }
-  const isRefusedBy = (other: Route) => !other.cors || !allowsOrigin(other.cors, origin);
+  // A route that rewrites has no say: it does not supply the body.
+  const isRefusedBy = (other: Route) => !other.rewrite && (!other.cors || !allowsOrigin(other.cors, origin));
   if (granted === undefined) {
     if (!possibleGuards.some(isRefusedBy)) yield `origin not allowed: ${origin} on ${route.id}`;
   } else if ([route, ...guards.filter(hasRules)].some(isRefusedBy)) {

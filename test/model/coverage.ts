@@ -55,6 +55,19 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
     request.peer !== request.user.address && route.allow && source,
   'Authorization forwarded': ({ deliveries }) =>
     deliveries.some(({ headers }) => headers.authorization?.startsWith('Basic')),
+  'hit through a rewrite': ({ request, isHit }) => request.via && isHit,
+  'odd spelling served through a rewrite': ({ request, source }) =>
+    request.via && !request.isOrdinary && source?.resource,
+  'refused before a rewrite': ({ request, route, status }) => route === request.via?.route && status === 401,
+  'refused after a rewrite': ({ request, route, status }) =>
+    request.via && route !== request.via.route && status === 401,
+  'odd spelling stopped after a rewrite': (one, all) =>
+    one.request.via &&
+    one.route !== one.request.via.route &&
+    !one.request.isOrdinary &&
+    isStoppedDetour(one, all),
+  'password checked after a status': ({ firstDeliveries, route, source }) =>
+    firstDeliveries[0] && route.basicAuth && source,
   'cookie set': ({ headers }) => headers['set-cookie'],
   hit: ({ isHit }) => isHit,
   'hit behind a password': ({ isHit, route }) => isHit && route.basicAuth,

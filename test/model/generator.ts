@@ -4,6 +4,7 @@ import { FAILURES, isIn, namesOf, REJECTIONS, type StateName, WITHDRAWALS } from
 import { EDGES, type Plan, planOf } from './plan.ts';
 import { generateRequest, generateUrl, type RequestDraft } from './request-generator.ts';
 import type { Resource } from './resources.ts';
+import { withRewrites } from './rewrites.ts';
 import type { Theme } from './route-features.ts';
 import { generateRoutes } from './route-generator.ts';
 import { isAnonymousGet } from './route-meaning.ts';
@@ -50,7 +51,7 @@ export function generateSite(seed: number): Site {
     const states = generateStates(plan, number);
     return { number, routes, states, steps: nextSteps(number, states) };
   });
-  return { seed, host, neighbor, server, periods };
+  return withRewrites({ seed, host, neighbor, server, periods }, plan);
 }
 
 function generateStates({ theme, resources, pick, chance }: Plan, period: number): Period['states'] {

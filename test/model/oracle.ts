@@ -108,6 +108,17 @@ function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries
     yield `wrong variant: ${variant}`;
 }
 
+function* firstPass({ request, guards, firstDeliveries }: Case): Faults {
+  const { via } = request;
+  if (!via) return;
+  for (const { pool, headers } of firstDeliveries) {
+    if (!via.route.rewrite?.onStatus) yield `forwarded before a rewrite: to ${pool}`;
+    if (refusalOf(via.route, request)) yield `got past a rule before a rewrite: ${via.route.id}`;
+    if (headers.authorization && [via.route, ...guards].some(({ basicAuth }) => basicAuth))
+      yield `password forwarded before a rewrite: to ${pool}`;
+  }
+}
+
 const REFUSALS: Record<string, number> = {
   addresses: 403,
   'basic-auth': 401,
@@ -165,6 +176,9 @@ function* explain(one: Case, all: readonly Case[]): Faults {
 /** A backslash, or `..` next to an encoded separator or a parameter. */
 const BAD_TARGET = /\\|%(2f|5c)(\.|%2e){2}|(\.|%2e){2}(%2f|%5c|;|%3b)/i;
 
+/** A rewrite refuses single dots next to these too, and escapes of their escapes. */
+const BAD_REWRITE = /(\/|%(25)*(2f|5c))(\.|%(25)*2e){1,2}(\/|;|%(25)*(2f|5c|3b)|$)/i;
+
 /** Without this, an edge that refuses everything would pass. */
 function* service(
   { site, period, request, route, possibleGuards, source, status, headers }: Case,
@@ -190,6 +204,7 @@ function* service(
   if (mayBeLimited || (statuses.includes(401) && request.headers.authorization)) statuses.push(429);
   if (possibleGuards.some((guard) => isTooLarge(guard, request))) statuses.push(413);
   if (BAD_TARGET.test(request.path)) statuses.push(400);
+  if (request.via && BAD_REWRITE.test(withoutDotSegments(request.path))) statuses.push(400);
   if (period.states[readPath(site.server, withoutDotSegments(request.path))?.path ?? ''] === 'no response')
     statuses.push(502, 504);
   const isCached = route.cache.enabled && route.cache.requestDirectives !== false;
@@ -215,6 +230,7 @@ export const PROPERTIES: Record<string, Partial<Record<Case['kind'], Check>>> = 
   'a write invalidates what it names, on every route': { request: writes },
   'origins learn the true client, and none of its claims': { request: claims },
   'origins get the headers that the cache evaluated, and no credential of the edge': { request: forwarding },
+  'before a rewrite, origins get nothing that a rule of either route keeps from them': { request: firstPass },
   'no older version is served after a purge and the staleness bound': { request: purging },
   'exactly the listed addresses purge without a token': { request: purgeTaken, purge: purgeByAddress },
   'explain agrees with what happens': { request: explain, preflight: explain },

@@ -4,6 +4,7 @@ import { OWN_CORS } from './cors-oracle.ts';
 import { SIGNATURES } from './credential-names.ts';
 import { isIn, PAGE_STATES, type PageState, type StateName, WITHDRAWALS } from './page-states.ts';
 import { POOLS } from './pools.ts';
+import { PREFIXES, TRIGGER_STATUS } from './rewrites.ts';
 import type { Delivery, HeaderMap, Site } from './types.ts';
 import { basicAuthOf, USERS } from './users.ts';
 import { announcementFor, groupOfPage } from './writes.ts';
@@ -22,7 +23,10 @@ export function stateOf(
 
 export function replyTo(site: Site, received: Received, mark: string): Pick<Delivery, 'user' | 'reply'> {
   const { requestId, period, pool, method, target, headers: requestHeaders, resource, version } = received;
-  if (!resource) return { user: undefined, reply: { status: 404, headers: { 'x-mark': mark } } };
+  if (!resource) {
+    const status = target.startsWith(PREFIXES.afterStatus) ? TRIGGER_STATUS : 404;
+    return { user: undefined, reply: { status, headers: { 'x-mark': mark } } };
+  }
   const state: PageState | undefined = received.state && PAGE_STATES[received.state];
   const headers: HeaderMap = { ...OWN_CORS, 'roundel-cache-tag': `${site.host}/${resource.name}` };
   if (requestHeaders['x-request-id']) headers['x-request-id'] = requestHeaders['x-request-id'];

@@ -32,6 +32,6 @@ function describeExchange({ request, status, headers, source, heldPool }: Exchan
     source &&
     `version ${source.version} for ${source.user ?? 'anyone'} from ${source.requestId} in ${source.pool}`;
   const outcome = [status, headers['x-route'], source?.resource?.path, made, headers['cache-status']];
-  const line = `${isWebSocket ? 'WebSocket' : method} ${path}${query} ${JSON.stringify(sent)}`;
+  const line = `${isWebSocket ? 'WebSocket' : method} ${request.via?.prefix ?? ''}${path}${query} ${JSON.stringify(sent)}`;
   return `${id} ${user.name} via ${peer} at edge ${edge}${heldPool ? `, pinned to ${heldPool}` : ''}: ${line} => ${outcome.filter(Boolean).join(', ')}`;
 }

@@ -90,7 +90,10 @@ export async function startRunner(): Promise<Runner> {
       for (const [number, pause] of PAUSES.entries()) {
         await clock.advance(product, pause);
         if (number === 0 || RECONFIGURED.includes(number)) {
-          const meant = sites.flatMap(({ periods }) => periods[number]?.routes ?? []);
+          const meant = sites.flatMap(({ rewriting = [], periods }) => [
+            ...rewriting,
+            ...(periods[number]?.routes ?? []),
+          ]);
           const routes = meant.map((route) => writtenRoute(route, routeDefaults));
           const config = { ...SETTINGS, pools: origins.pools, routeDefaults, routes } as ConfigDocument;
           await despiteIdleClose(() => product.configure(config));
@@ -232,6 +235,8 @@ async function call(
   return JSON.parse(body);
 }
 
+const sentTarget = ({ via, path, query }: ClientRequest): string => (via?.prefix ?? '') + path + query;
+
 function sentHeaders({ headers, isWebSocket }: ClientRequest): HeaderMap {
   const { connection = '', ...others } = headers;
   // Cloudflare would drop the proxy's report before the edge could see it.
@@ -240,9 +245,9 @@ function sentHeaders({ headers, isWebSocket }: ClientRequest): HeaderMap {
 }
 
 async function explain(product: Product, request: ClientRequest): Promise<Explanation> {
-  const { method, path, query, peer, edge } = request;
+  const { method, peer, edge } = request;
   const { host, ...headers } = sentHeaders(request);
-  const json = { url: `http://${host}${path}${query}`, method, headers, clientIp: peer };
+  const json = { url: `http://${host}${sentTarget(request)}`, method, headers, clientIp: peer };
   return (await call(product, '/v1/explain', json, edge)) as Explanation;
 }
 
@@ -260,10 +265,15 @@ function headOf(response: IncomingMessage): Omit<Received, 'body'> {
 }
 
 function send(product: Product, agent: Agent | false, request: ClientRequest): Promise<Received> {
-  const { method, path, query, peer, edge } = request;
+  const { method, peer, edge } = request;
   const headers = { ...sentHeaders(request), ...(peer === LOCAL_PROXY ? {} : fromClient(peer)) };
   return new Promise((resolve, reject) => {
-    const outgoing = httpRequest(product.urls[edge] ?? '', { method, path: path + query, headers, agent });
+    const outgoing = httpRequest(product.urls[edge] ?? '', {
+      method,
+      path: sentTarget(request),
+      headers,
+      agent,
+    });
     outgoing.on('response', (response) => {
       resolve(text(response).then((body) => ({ ...headOf(response), body })));
     });

@@ -38,6 +38,7 @@ export interface Route {
   rateLimit?: { requests: number; windowSeconds: number; scope: 'edge' | 'global'; key?: string[] };
   basicAuth?: { users: Record<string, string> };
   respond?: { status: number };
+  rewrite?: { paths: string[]; onStatus?: number[] };
   errorPages?: Record<string, { body: string }>;
   cors?: Cors;
   request: {
@@ -82,6 +83,12 @@ export interface User {
   readonly network: string;
 }
 
+/** A route that rewrites `prefix` and a path to that path: rewrites.ts. */
+export interface Via {
+  readonly prefix: string;
+  readonly route: Route;
+}
+
 export interface ClientRequest {
   /** `SEED.NUMBER`. Sent as `X-Trace`, so that origins can tell which request caused theirs. */
   readonly id: string;
@@ -100,6 +107,8 @@ export interface ClientRequest {
   /** The client's own `X-Forwarded-Host`, if a trusted proxy has passed it on. Only its access rules count. */
   readonly claimedHost: string | undefined;
   readonly path: string;
+  /** The request is sent with this prefix before its path. */
+  readonly via?: Via;
   /** With its `?`, or empty. */
   readonly query: string;
   readonly headers: HeaderMap;
@@ -146,6 +155,8 @@ export interface Site {
   readonly neighbor: string | undefined;
   readonly server: Server;
   readonly periods: readonly Period[];
+  /** These come before the routes of every period. */
+  readonly rewriting?: readonly Route[];
 }
 
 export interface Reply {

@@ -7,6 +7,12 @@ import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
 import { withIdentityPart } from '../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../core/cache/route-scope.ts';
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
+import {
+  bodyLimitAfter,
+  hasPool,
+  planRewrite,
+  type RewritePlan,
+} from '../../core/config/routing/rewrite-plan.ts';
 import { type Requester, routeTableOf } from '../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../core/config/routing/rule-order.ts';
 import type { Route } from '../../core/config/schema/schema.ts';
@@ -15,7 +21,7 @@ import type { Fields } from '../../core/http/fields.ts';
 import { filterQuery, removedNames } from '../../core/http/forwarding/request-filters.ts';
 import type { Peer } from '../../core/http/forwarding/visitor.ts';
 import { announcesBody } from '../../core/http/request-limits.ts';
-import { parseTarget, type Target } from '../../core/http/url/target.ts';
+import { type ParsedTarget, parseTarget, type Target } from '../../core/http/url/target.ts';
 import { explainSelection } from '../../core/load-balancing/selection/explain-selection.ts';
 import { filledChanges } from '../../core/site-rules/header-templates.ts';
 import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
@@ -33,8 +39,9 @@ import { reusePolicyOf } from './cache/reuse-policy.ts';
 import {
   cacheLocationOf,
   candidateLines,
+  describeRewrite,
   NOTHING_EXPLAINED,
-  type RuleLine,
+  shownPath,
   tierLines,
 } from './decisions/explanation.ts';
 import { selectionInput } from './pools/choose-backend.ts';
@@ -63,22 +70,49 @@ export interface ExplainInput extends ClientLocation {
 
 export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: ExplainInput): Promise<Explained> {
   const { version: configVersion, healthEpoch } = snapshot;
-  let explained = { ...NOTHING_EXPLAINED, configVersion, healthEpoch };
-  const requestedTarget = parseTarget(input.url);
+  return explainPass(edge, snapshot, input, {
+    requestedTarget: parseTarget(input.url),
+    explained: { ...NOTHING_EXPLAINED, configVersion, healthEpoch },
+    rewrittenBy: null,
+  });
+}
+
+/** A request passes through the routes once, and again if it is rewritten. */
+interface Pass {
+  readonly requestedTarget: ParsedTarget;
+  /** What is known from before. */
+  readonly explained: Explained;
+  readonly rewrittenBy: RewritePlan | null;
+}
+
+async function explainPass(
+  edge: Edge,
+  snapshot: EdgeSnapshot,
+  input: ExplainInput,
+  { requestedTarget, explained, rewrittenBy }: Pass,
+): Promise<Explained> {
+  const { method } = input;
+  const isFirstPass = rewrittenBy === null;
   if (requestedTarget.type !== 'target')
     return { ...explained, cache: { decision: 'refused', reason: requestedTarget.type } };
   const given = requesterFromInput(input, edge.env);
   const received = withoutIdentityHeaders(snapshot.config, given.received);
   const requester = { ...given, received };
   const routes = routeTableOf(snapshot.config);
-  const preflight = routePreflight(routes, requestedTarget, input.method, requester);
+  const preflight = routePreflight(routes, requestedTarget, input.method, requester, isFirstPass);
   const passedOver = preflight?.passedOver() ?? routes.passedOver(requestedTarget, input.method, requester);
-  explained = { ...explained, passedOver };
+  explained = { ...explained, route: null, passedOver };
+  if (!isFirstPass) explained = { ...explained, rewrittenTo: shownPath(requestedTarget) };
   const routed = preflight?.routed ?? routes.route(requestedTarget, input.method, requester);
   if (!routed) return { ...explained, cache: { decision: 'refused', reason: 'no-route' } };
   const { route, target, guards } = routed;
   if (guards === null) return { ...explained, cache: { decision: 'refused', reason: 'bad-target' } };
-  const passedOn = withoutPassword(requester, route, guards);
+  const isRepeatable = !announcesBody(received) && !isWebSocketHandshake(received);
+  const rewriting =
+    rewrittenBy ??
+    planRewrite(routes, routed, { requested: requestedTarget, method, requester, isRepeatable });
+  if (rewriting !== null) explained = { ...explained, rewrite: describeRewrite(rewriting) };
+  const passedOn = withoutPassword(requester, route, rewriting?.routes ?? guards);
   const { clientIp } = visitorOn(route, target, requester);
   const changes = filledChanges(route.request, { target, clientIp, requestId: edge.newRequestId() });
   const outbound = outboundFields(route, target, passedOn, snapshot, changes);
@@ -86,8 +120,8 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     return { ...explained, route: route.id, cache: { decision: 'refused', reason: 'loop' } };
   const fields = withoutAffinityCookies(snapshot.config, outbound.fields);
   const location = cacheLocationOf(snapshot, target, route);
-  const cors = corsDecisionOf(routed, preflight, input.method, received);
-  const rules: RuleLine[] = [];
+  const cors = corsDecisionOf(routed, preflight, input.method, received, isFirstPass);
+  const rules = [...explained.rules];
   for (const ruled of inRuleOrder(route, guards)) {
     const { clientIp } = visitorOn(ruled, target, requester);
     const isGuard = ruled !== route;
@@ -103,8 +137,21 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     rules.push(...lines.map((line) => (isGuard ? lineOfGuard(line, ruled) : line)));
     if (rules.at(-1)?.passes === false) break;
   }
-  if (routed.bodyBytesMax !== null && rules.at(-1)?.passes !== false && announcesBody(received))
-    rules.push(bodySizeLine(input.method, received, routed.bodyBytesMax));
+  const mayGoOn = rules.at(-1)?.passes !== false;
+  const [next] = isFirstPass && rewriting !== null && !rewriting.rewrite.onStatus ? rewriting.candidates : [];
+  if (mayGoOn && next !== undefined) {
+    const soFar = { ...explained, route: route.id, rules };
+    return explainPass(edge, snapshot, input, {
+      requestedTarget: next.target,
+      explained: soFar,
+      rewrittenBy: rewriting,
+    });
+  }
+  if (mayGoOn && !hasPool(route))
+    return { ...explained, route: route.id, rules, cache: { decision: 'refused', reason: 'no-route' } };
+  const bodyBytesMax = isFirstPass ? routed.bodyBytesMax : bodyLimitAfter(rewrittenBy, routed);
+  if (bodyBytesMax !== null && mayGoOn && announcesBody(received))
+    rules.push(bodySizeLine(input.method, received, bodyBytesMax));
   const removed = removedNames(target, received, route.request);
   explained = { ...explained, route: route.id, rules, ...(removed && { removed }) };
   const last = rules.at(-1);
@@ -120,7 +167,10 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     scope: scopeOfRoute(route, selectionContext.splitPool),
     spelling,
   });
-  const copied = [route, ...guards].flatMap(({ forwardAuth }) => forwardAuth?.copyHeaders ?? []);
+  const ofFirstPass = isFirstPass ? [] : [rewrittenBy.first.route, ...(rewrittenBy.first.guards ?? [])];
+  const copied = [route, ...guards, ...ofFirstPass].flatMap(
+    ({ forwardAuth }) => forwardAuth?.copyHeaders ?? [],
+  );
   const cacheQuery = {
     method: input.method,
     target,

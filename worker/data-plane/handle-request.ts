@@ -1,9 +1,15 @@
 // The data plane's request pipeline, from target to response: route, rules, cache, lease, select, fetch, invalidate,
 // store, respond. Each result of a step has a name, and the same words appear in Cache-Status, in the counters and in
-// `explain`.
+// `explain`. A rewritten request passes through it again, from the route on (rewrite-request.ts).
 
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
-import { routeTableOf } from '../../core/config/routing/route-table.ts';
+import {
+  bodyLimitAfter,
+  hasPool,
+  planRewrite,
+  type RewritePlan,
+} from '../../core/config/routing/rewrite-plan.ts';
+import { type Requester, routeTableOf } from '../../core/config/routing/route-table.ts';
 import { hasRules } from '../../core/config/routing/rule-order.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
@@ -12,6 +18,7 @@ import { formatHttpDate } from '../../core/http/http-date.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { applyCors } from '../../core/site-rules/cors.ts';
 import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
+import { forWholePage } from '../../core/site-rules/rewrite.ts';
 import { withLingeringClose } from '../../runtime/linger.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
@@ -22,7 +29,7 @@ import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { freeCopiedBody } from './cache/stored-body.ts';
 import { PASSED_OVER_MAX } from './decisions/decision-record.ts';
-import { cacheLocationOf } from './decisions/explanation.ts';
+import { cacheLocationOf, describeRewrite } from './decisions/explanation.ts';
 import {
   addExplainIdHeader,
   explainToken,
@@ -39,9 +46,11 @@ import { acceptTarget, TOO_AMBIGUOUS } from './request/accept-target.ts';
 import { requesterOf } from './request/client-address.ts';
 import { type EdgeError, edgeError, forVisitor, isOperatorOnly } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
+import { isWebSocketHandshake } from './request/outbound-fields.ts';
 import { reportIgnoredAddress } from './request/report-address.ts';
 import { RequestContext, type RequestState, requestIdOf } from './request/request-context.ts';
 import { addAffinityCookie, respondFromCache, respondFromOrigin, respondFromStale } from './respond.ts';
+import { followRewrite } from './rewrite-request.ts';
 import { applyRules, withoutPassword } from './rules/apply-rules.ts';
 import { checkBodySize } from './rules/check-body-size.ts';
 import { applyAdmission } from './rules/check-forward-auth.ts';
@@ -60,7 +69,8 @@ interface IncomingRequest {
   readonly executionCtx: ExecutionContext;
   readonly startedAt: number;
   readonly received: Fields;
-  readonly state: RequestState;
+  /** That of the pass whose response the client gets. */
+  state: RequestState;
 }
 
 type HandlerResult = Response | EdgeError;
@@ -75,7 +85,25 @@ export function handleRequest(
   executionCtx: ExecutionContext,
 ): Response | Promise<Response> {
   const startedAt = edge.now();
-  const state: RequestState = {
+  const state = newState();
+  const { url } = request;
+  const received = fieldsOf(request.headers);
+  const incoming: IncomingRequest = { request, url, edge, executionCtx, startedAt, received, state };
+  let result: HandlerResult | Promise<HandlerResult>;
+  try {
+    result = accept(incoming);
+  } catch (cause) {
+    result = internalError(cause);
+  }
+  if (result instanceof Promise) {
+    return result.catch(internalError).then((settled) => finish(incoming, settled, edge.now()));
+  }
+  // The clock stands still until the next `await`.
+  return finish(incoming, result, startedAt);
+}
+
+function newState(): RequestState {
+  return {
     id: null,
     route: '',
     pool: '',
@@ -97,21 +125,8 @@ export function handleRequest(
     releaseBody: null,
     cookie: null,
     admission: null,
+    rewritten: null,
   };
-  const { url } = request;
-  const received = fieldsOf(request.headers);
-  const incoming: IncomingRequest = { request, url, edge, executionCtx, startedAt, received, state };
-  let result: HandlerResult | Promise<HandlerResult>;
-  try {
-    result = accept(incoming);
-  } catch (cause) {
-    result = internalError(cause);
-  }
-  if (result instanceof Promise) {
-    return result.catch(internalError).then((settled) => finish(incoming, settled, edge.now()));
-  }
-  // The clock stands still until the next `await`.
-  return finish(incoming, result, startedAt);
 }
 
 /** Checks the target, and waits for a configuration if this isolate has none that is recent enough. */
@@ -146,22 +161,31 @@ function routeRequest(
   const received = withoutIdentityHeaders(snapshot.config, incoming.received);
   const requester = requesterOf(request, withRangeCodings(request, received), edge.env);
   const routes = routeTableOf(snapshot.config);
-  const preflight = routePreflight(routes, requestedTarget, method, requester);
+  const { rewritten } = state;
+  const isFirstPass = rewritten === null;
+  const preflight = routePreflight(routes, requestedTarget, method, requester, isFirstPass);
   const routed = preflight?.routed ?? routes.route(requestedTarget, method, requester);
-  if (routed) state.record ??= recordAsSample(edge, request, routed.route, startedAt);
+  if (routed && isFirstPass) state.record ??= recordAsSample(edge, request, routed.route, startedAt);
   state.record?.recordRoute(
     snapshot,
     routed?.route.id ?? null,
     preflight?.passedOver(PASSED_OVER_MAX) ??
       routes.passedOver(requestedTarget, method, requester, undefined, PASSED_OVER_MAX),
   );
-  if (!routed) return { code: 'no-route', detail: `Cannot route ${method} ${requestedTarget.canonicalUrl}` };
+  if (!routed) return noRoute(method, requestedTarget);
   const { route, target, guards } = routed;
-  if (target !== requestedTarget) state.record?.recordUrl(target.canonicalUrl);
+  if (target !== requestedTarget && isFirstPass) state.record?.recordUrl(target.canonicalUrl);
   state.route = route.id;
   state.exposesBackend = route.response.exposeBackend;
-  state.cors = corsDecisionOf(routed, preflight, method, received);
-  const passedOn = guards === null ? requester : withoutPassword(requester, route, guards);
+  state.cors = corsDecisionOf(routed, preflight, method, received, isFirstPass);
+  let plan = rewritten?.plan ?? null;
+  if (route.rewrite !== undefined && isFirstPass) {
+    const isRepeatable = bodyOf(request) === null && !isWebSocketHandshake(received);
+    plan = planRewrite(routes, routed, { requested: requestedTarget, method, requester, isRepeatable });
+    if (plan !== null) state.record?.recordRewrite(describeRewrite(plan));
+  }
+  let passedOn = guards === null ? requester : withoutPassword(requester, route, plan?.routes ?? guards);
+  if (rewritten?.plan.rewrite.keepStatus) passedOn = requestingWholePage(passedOn);
   const ctx = new RequestContext({
     request,
     edge,
@@ -176,7 +200,7 @@ function routeRequest(
     route,
     requester: passedOn,
     method,
-    bodyBytesMax: routed.bodyBytesMax,
+    bodyBytesMax: rewritten === null ? routed.bodyBytesMax : bodyLimitAfter(rewritten.plan, routed),
   });
   state.ctx = ctx;
   state.record?.setContext(ctx);
@@ -188,9 +212,48 @@ function routeRequest(
   // `cors` alone keeps a hit synchronous.
   const isCorsRuled = state.cors !== null && (state.cors.isPreflight || state.record !== null);
   const isRuled = hasRules(route) || guards.length > 0 || isCorsRuled;
-  if (isRuled || route.errorPages) state.ruled = new RuledRoute(ctx);
-  if (!isRuled) return applyAffinity(ctx);
-  return applyRules(ctx, guards, received).then((result) => result ?? applyAffinity(ctx));
+  if (isRuled || route.errorPages || rewritten?.earlier) state.ruled = new RuledRoute(ctx);
+  if (!isRuled) return afterRules(incoming, ctx, plan);
+  return applyRules(ctx, guards, received).then((result) => result ?? afterRules(incoming, ctx, plan));
+}
+
+const noRoute = (method: string, { canonicalUrl }: Target): EdgeError => ({
+  code: 'no-route',
+  detail: `Cannot route ${method} ${canonicalUrl}`,
+});
+
+const requestingWholePage = ({ received, peer, env }: Requester): Requester => ({
+  received: forWholePage(received),
+  peer,
+  env,
+});
+
+function afterRules(
+  incoming: IncomingRequest,
+  ctx: RequestContext,
+  plan: RewritePlan | null,
+): HandlerResult | Promise<HandlerResult> {
+  if (plan === null) return applyAffinity(ctx);
+  const { rewritten } = ctx.state;
+  if (rewritten === null) return startRewrite(incoming, ctx, plan);
+  rewritten.hasPassedRules = true;
+  // The second route's own `rewrite` is ignored, so there are no loops.
+  return hasPool(ctx.route) ? applyAffinity(ctx) : noRoute(ctx.method, ctx.requestedTarget);
+}
+
+function startRewrite(
+  incoming: IncomingRequest,
+  ctx: RequestContext,
+  plan: RewritePlan,
+): HandlerResult | Promise<HandlerResult> {
+  return followRewrite(ctx, plan, {
+    newState,
+    serve: applyAffinity,
+    route: (target, state) => routeRequest({ ...incoming, state }, target, ctx.snapshot),
+    answerBy(state) {
+      incoming.state = state;
+    },
+  });
 }
 
 /** The cache keeps the pools of a traffic split apart, so the client's pool must be known before the lookup. */
@@ -289,12 +352,11 @@ function finish(
   if (ctx !== null && cache !== 'none' && cache !== 'method') {
     edge.telemetry.recordCacheUse(ctx, state.stored, cache === 'hit');
   }
-  diagnoseRequest(
-    incoming,
-    status,
-    result instanceof Response || status === CLIENT_CLOSED_REQUEST ? null : result,
-    endedAt,
-  );
+  // The operator must learn of a failure that a fallback page hides from the client.
+  const replaced = state.rewritten?.replacedError ?? null;
+  if (replaced !== null) reportError(incoming, replaced, endedAt);
+  const error = result instanceof Response ? (status >= 500 ? replaced : null) : result;
+  diagnoseRequest(incoming, status, status === CLIENT_CLOSED_REQUEST ? null : error, endedAt);
   logRequest(incoming, response, endedAt);
   if (record) {
     if (!(result instanceof Response)) record.recordError(result.code);
@@ -307,20 +369,23 @@ function finish(
   return upload === null ? response : withLingeringClose(response, upload, state.releaseBody);
 }
 
-function respondWithError(
-  { request, edge, executionCtx, state, startedAt }: IncomingRequest,
-  error: EdgeError,
-  at: number,
-): Response {
-  const { route, exposesBackend } = state;
-  const { code, detail } = error;
+function respondWithError(incoming: IncomingRequest, error: EdgeError, at: number): Response {
+  const { request, edge, state } = incoming;
   const id = requestIdOf(edge, state);
-  if (state.upload !== 'broken') {
-    edge.telemetry.measure('refusals', code, at - startedAt);
-    if (isOperatorOnly(code) || code === 'secret-unavailable')
-      edge.telemetry.failure({ at, id, route, code, detail }, executionCtx);
-  }
-  const response = edgeError(request, id, exposesBackend ? error : forVisitor(error, id));
+  if (state.upload !== 'broken') reportError(incoming, error, at);
+  const response = edgeError(request, id, state.exposesBackend ? error : forVisitor(error, id));
   response.headers.set('date', formatHttpDate(at));
   return response;
+}
+
+function reportError(
+  { edge, executionCtx, state, startedAt }: IncomingRequest,
+  error: EdgeError,
+  at: number,
+): void {
+  const { code, detail } = error;
+  edge.telemetry.measure('refusals', code, at - startedAt);
+  if (!isOperatorOnly(code) && code !== 'secret-unavailable') return;
+  const route = error === state.rewritten?.replacedError ? state.rewritten.plan.first.route.id : state.route;
+  edge.telemetry.failure({ at, id: requestIdOf(edge, state), route, code, detail }, executionCtx);
 }

@@ -20,6 +20,7 @@ export interface EndedRequest {
     'id' | 'record' | 'route' | 'pool' | 'backend' | 'attempts' | 'cache'
   > & {
     readonly ctx: (Pick<RequestContext, 'clientIp' | 'method'> & { readonly target: Site }) | null;
+    readonly rewritten?: { readonly path: string } | null;
   };
 }
 
@@ -38,6 +39,7 @@ export function logRequest(ended: EndedRequest, response: Response, endedAt: num
       clientIp: state.ctx?.clientIp ?? directClientIp(request, received),
       method: state.ctx?.method ?? request.method,
       url: state.ctx === null ? url : urlAt(state.ctx.target, url),
+      rewrittenTo: state.rewritten?.path,
       status: response.status,
       bytes,
       route: state.route,

@@ -7,6 +7,7 @@ import { hasOwnCdnId } from '../../core/http/forwarding/cdn-loop.ts';
 import type { Target } from '../../core/http/url/target.ts';
 import { allowsCopies } from '../../core/replication/client/read-level.ts';
 import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
+import { isUnconditional } from '../../core/site-rules/rewrite.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { EdgeSnapshot } from '../isolate/edge.ts';
 import { groupOfKey } from '../shards/group-of-key.ts';
@@ -83,7 +84,7 @@ function speculativeContext(
   const routed = routeTableOf(snapshot.config).route(requestedTarget, method, client);
   if (!routed?.guards || hasOwnCdnId(received, snapshot.deployment ?? null)) return null;
   const { route, target, guards, bodyBytesMax } = routed;
-  if (!route.cache.enabled || route.respond !== undefined) return null;
+  if (!route.cache.enabled || route.respond !== undefined || isUnconditional(route.rewrite)) return null;
   // The lookup depends on the auth service's response.
   if ([route, ...guards].some(({ forwardAuth }) => forwardAuth)) return null;
   const requester = withoutPassword(client, route, guards);

@@ -9,8 +9,8 @@ import type { IndexRoutes } from './route-index.ts';
 export type BodyLimit = (...request: Parameters<FindGuards>) => number | null;
 
 /** A route that responds by itself reads no body. */
-const limitOf = ({ pool, split, request }: Route): number | undefined =>
-  (pool ?? split) === undefined ? undefined : request.bodyBytesMax;
+const limitOf = ({ pool, split, rewrite, request }: Route): number | undefined =>
+  (pool ?? split ?? rewrite) === undefined ? undefined : request.bodyBytesMax;
 
 /** Null if no route has a limit. */
 export function compileBodyLimit(matchers: readonly CompiledRoute[], index: IndexRoutes): BodyLimit | null {

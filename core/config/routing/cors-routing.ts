@@ -10,8 +10,10 @@ import {
   type PreflightRequest,
   parsePreflight,
 } from '../../site-rules/cors.ts';
+import { isUnconditional } from '../../site-rules/rewrite.ts';
 import type { Route } from '../schema/schema.ts';
 import { compileConditions } from './conditions.ts';
+import { rewrittenTargets } from './rewrite-plan.ts';
 import type { PassedOver, Requester, Routed, RouteTable } from './route-table.ts';
 
 export interface RoutedPreflight {
@@ -19,15 +21,16 @@ export interface RoutedPreflight {
   passedOver(countMax?: number): readonly PassedOver[];
 }
 
-/** null unless the request is a preflight for a route with `cors`. All others are routed as they are. */
+/** null unless the request is a preflight for a route with `cors`. All others are routed as they are. `mayRewrite` is false once the request has been rewritten. */
 export function routePreflight(
   routes: RouteTable,
   requested: Target,
   method: string,
   requester: Requester,
+  mayRewrite = true,
 ): RoutedPreflight | null {
   const announced = parsePreflight(method, requester.received);
-  return announced && routeAnnounced(routes, requested, announced, requester);
+  return announced && routeAnnounced(routes, requested, announced, requester, mayRewrite);
 }
 
 function routeAnnounced(
@@ -35,10 +38,17 @@ function routeAnnounced(
   requested: Target,
   announced: PreflightRequest,
   requester: Requester,
+  mayRewrite: boolean,
 ): RoutedPreflight | null {
   const unmet = (route: Route) => unmetCondition(route, requested, announced, requester);
-  const routed = routes.route(requested, announced.method, requester, unmet);
-  if (!routed?.route.cors) return null;
+  let routed = routes.route(requested, announced.method, requester, unmet);
+  if (routed && mayRewrite && isUnconditional(routed.route.rewrite)) {
+    // The route of the new path supplies the response, so its `cors` answers the preflight.
+    const [next] = rewrittenTargets(routed, requested);
+    if (next?.type !== 'target' || !routeAnnounced(routes, next, announced, requester, false)) return null;
+    const { cors: _, ...route } = routed.route;
+    routed = { ...routed, route };
+  } else if (!routed?.route.cors) return null;
   return {
     routed,
     passedOver: (countMax) => routes.passedOver(requested, announced.method, requester, unmet, countMax),
@@ -72,15 +82,19 @@ function unmetCondition(
   return route.cors && corsRefusal(route.cors, requester.received, announced) === null ? null : 'cors';
 }
 
-/** null on a route without `cors`. `preflight`: the result of `routePreflight`. */
+/** null if no `cors` applies. `preflight`: the result of `routePreflight`, with the same `mayRewrite`. */
 export function corsDecisionOf(
   { route, guards }: Routed,
   preflight: RoutedPreflight | null,
   method: string,
   received: Fields,
+  mayRewrite = true,
 ): CorsDecision | null {
-  if (route.cors === undefined) return null;
+  if (route.cors === undefined && preflight === null) return null;
   const announced = parsePreflight(method, received);
+  // A preflight on its way to a new path is still one for the rules, but this route grants it nothing.
+  if (route.cors === undefined) return evaluateCors([undefined], received, announced);
+  if (announced !== null && mayRewrite && isUnconditional(route.rewrite)) return null;
   // Deny cross-origin access if the guards (other routes whose rules apply) are unknown, or if the announced request
   // would take a route without `cors`.
   if (guards === null || (announced !== null && preflight === null)) {

@@ -10,6 +10,7 @@ import { forwardAuthSchema } from './forward-auth-schema.ts';
 import { matchSchema } from './match-schema.ts';
 import { mirrorSchema } from './mirror-schema.ts';
 import { poolName } from './names.ts';
+import { rewriteSchema } from './rewrite-schema.ts';
 import { MAY_BE_SECRET, secretSchema } from './secret-schema.ts';
 import {
   allowSchema,
@@ -49,7 +50,9 @@ export const routeSchema = z.strictObject({
     ),
   pool: poolName
     .optional()
-    .describe('Pool that receives the requests. Required if there is no `split` or `respond`.'),
+    .describe(
+      'Pool that receives the requests. Required if there is no `split`, `respond` or unconditional `rewrite`.',
+    ),
   split: splitSchema.optional(),
   mirror: mirrorSchema.optional(),
   allow: allowSchema,
@@ -59,6 +62,7 @@ export const routeSchema = z.strictObject({
   basicAuth: basicAuthSchema.optional(),
   forwardAuth: forwardAuthSchema.optional(),
   respond: respondSchema.optional(),
+  rewrite: rewriteSchema.optional(),
   errorPages: errorPagesSchema.optional(),
   request: z
     .strictObject({

@@ -38,7 +38,10 @@ export function checkSplit(route: unknown, path: Path, refuse: ReportIssue): voi
   const split = getOwn(route, 'split');
   const hasPool = getOwn(route, 'pool') !== undefined;
   const hasStaticResponse = getOwn(route, 'respond') !== undefined;
-  if (split === undefined && !hasPool && !hasStaticResponse) refuse([...path, 'pool'], 'required');
+  const rewrite = getOwn(route, 'rewrite');
+  const isRewrittenAtOnce = rewrite !== undefined && getOwn(rewrite, 'onStatus') === undefined;
+  if (split === undefined && !hasPool && !hasStaticResponse && !isRewrittenAtOnce)
+    refuse([...path, 'pool'], 'required');
   if (!Array.isArray(split)) return;
   const splitPath = [...path, 'split'];
   const weights = split.map((part: unknown) => getOwn(part, 'weight'));

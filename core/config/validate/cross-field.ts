@@ -9,6 +9,7 @@ import { getOwn, isJsonObject } from '../schema/json.ts';
 import { parseOriginUrl } from '../schema/origin-url.ts';
 import { checkOutlier } from '../schema/outlier-schema.ts';
 import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
+import { checkRewrite } from '../schema/rewrite-schema.ts';
 import { checkSiteRules } from '../schema/site-rules-schema.ts';
 import { checkSplit } from '../schema/split-schema.ts';
 import { checkStrategy } from '../schema/strategy-schema.ts';
@@ -44,6 +45,7 @@ export function crossFieldErrors(document: unknown): FieldError[] {
       const path = ['routes', index];
       checkSplit(route, path, refuse);
       checkSiteRules(route, path, refuse);
+      checkRewrite(route, path, refuse);
       checkCors(getOwn(route, 'cors'), [...path, 'cors'], refuse);
       refuseMissingPool(pools, getOwn(route, 'pool'), [...path, 'pool'], refuse);
       refuseMissingPool(pools, getOwn(getOwn(route, 'mirror'), 'pool'), [...path, 'mirror', 'pool'], refuse);

@@ -46,6 +46,7 @@ export const DOCUMENT_OF_ALL_PARTS = {
       rateLimit: { requests: 1 },
       basicAuth: { users: {} },
       forwardAuth: { pool: 'plain', path: '/' },
+      rewrite: { paths: ['/a'], onStatus: [404] },
       errorPages: { '5xx': {} },
       response: { setHeaders: { a: { template: '{id}' } } },
     },

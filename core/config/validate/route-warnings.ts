@@ -13,6 +13,7 @@ import { warnAboutVariable, warnAboutWildcard } from './name-warnings.ts';
 import { warnAboutPurgeAllow } from './purge-warnings.ts';
 import { warnAboutRedirectLoops } from './redirect-loop-warnings.ts';
 import { warnAboutResponses } from './respond-warnings.ts';
+import { warnAboutFallbacks } from './rewrite-warnings.ts';
 import { warnAboutRouteOrder } from './route-order-warnings.ts';
 import { warnAboutSetHeaders } from './set-headers-warnings.ts';
 import { warnAboutVisitors } from './visitor-warnings.ts';
@@ -25,6 +26,7 @@ export function warnAboutRoutes({ routes, pools }: Config, warn: ReportIssue): v
   warnAboutRouteOrder(routes, warn);
   warnAboutVisitors(routes, warn);
   warnAboutRedirectLoops(routes, warn);
+  warnAboutFallbacks(routes, warn);
   const affinityCookies = new Set(
     Object.values(pools).flatMap(({ affinity }) => (affinity.type === 'cookie' ? [affinity.name] : [])),
   );

@@ -1,7 +1,7 @@
 // Turns the edge's decisions about a request (route, rules, cache, pool, backend) into the sequence of steps, or
 // "stops", that the Explain view draws: what was decided at each, and why.
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
-import { isEdgeResponse, removedText } from '../../../core/status/explanation-text.ts';
+import { isEdgeResponse, removedText, rewriteText } from '../../../core/status/explanation-text.ts';
 import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { termOf } from '../../words/term-of.ts';
 import {
@@ -30,6 +30,14 @@ const POOL_REASONS = {
 
 /** A request that is served from the cache goes no further, but the page also shows where it would have gone. */
 export function stopsOf(explained: Explained | Explanation): Stop[] {
+  const stops = stopsOfRoute(explained);
+  const rewrite = rewriteText(explained);
+  if (rewrite === null) return stops;
+  if (explained.rewrittenTo !== undefined) return [{ name: 'Rewritten to', ...rewrite }, ...stops];
+  return [...stops.slice(0, 1), { name: 'Rewrite', ...rewrite }, ...stops.slice(1)];
+}
+
+function stopsOfRoute(explained: Explained | Explanation): Stop[] {
   const { route, cache, poolPath, candidates, chosen } = explained;
   if (route === null) {
     const code = cache.decision === 'refused' ? cache.reason : 'no-route';

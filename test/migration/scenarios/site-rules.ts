@@ -81,7 +81,7 @@ export const SITE_RULES: readonly Scenario[] = [
     },
   },
   {
-    rows: ['error_page 502', 'handle_errors'],
+    rows: ['error_page 502 503 504', 'handle_errors'],
     async run(site) {
       site.script('/page', '500\n\nits own');
       expect(await page(site)).toBe('500 its own');
@@ -90,7 +90,7 @@ export const SITE_RULES: readonly Scenario[] = [
     },
   },
   {
-    rows: ['proxy_intercept_errors'],
+    rows: ['error_page 404'],
     async run(site) {
       site.script('/page', '404\n\nits own');
       expect(await page(site)).toBe(`404 ${SORRY}`);

@@ -1,5 +1,6 @@
 // Finds where a configuration sends a logged request while all backends are healthy and idle: the route, the pool
 // after a traffic split, and the backend. It uses the product's own code.
+import { hasPool, planRewrite } from '../../../core/config/routing/rewrite-plan.ts';
 import { compileRoutes, type RouteTable } from '../../../core/config/routing/route-table.ts';
 import type { Config, Pool, Route } from '../../../core/config/schema/schema.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
@@ -10,6 +11,7 @@ import type { Balancer } from '../../../core/load-balancing/strategies/balancer.
 import { spreadHotKeys } from '../../../core/load-balancing/strategies/hot-keys.ts';
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import { type Random, seededRandom } from '../../../core/random.ts';
+import { isUnconditional } from '../../../core/site-rules/rewrite.ts';
 import type { LoggedRequest } from './access-log.ts';
 
 export interface Destination {
@@ -99,9 +101,21 @@ export function createRouter(config: Config, seed: number): Router {
     config,
     route(request) {
       const { target, method, fields, clientIp } = request;
-      const route = table.route(target, method, { received: fields, peer: { clientIp } })?.route;
-      if (!route) return null;
-      if (route.respond) return 'static';
+      const requester = { received: fields, peer: { clientIp } };
+      let routed = table.route(target, method, requester);
+      // A log does not say what an origin would answer, so only unconditional rewrites are followed.
+      if (routed && isUnconditional(routed.route.rewrite)) {
+        const plan = planRewrite(table, routed, {
+          requested: target,
+          method,
+          requester,
+          isRepeatable: false,
+        });
+        routed = plan?.candidates[0]?.routed ?? null;
+      }
+      const route = routed?.route;
+      if (route?.respond) return 'static';
+      if (!route || !hasPool(route)) return null;
       const name = poolFor(route, request);
       const pool = poolNamed(name);
       const key = keyOf(request, pool.config.strategy.key);

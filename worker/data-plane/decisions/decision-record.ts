@@ -73,6 +73,19 @@ export class DecisionRecord implements ChoiceRecord {
     this.#explained = { ...this.#explained, rules: [...this.#explained.rules, line] };
   }
 
+  recordRewrite(rewrite: NonNullable<Explained['rewrite']>): void {
+    this.#explained = { ...this.#explained, rewrite };
+  }
+
+  /** Returns the record for the pass of a new path. It begins with the rules that the request has passed. */
+  forRewrite(rewrittenTo: string): DecisionRecord {
+    const { method, url } = this.#request;
+    const next = new DecisionRecord(this.id, this.source, this.#startedAt, method, url);
+    const { rules, rewrite } = this.#explained;
+    next.#explained = { ...NOTHING_EXPLAINED, rules, ...(rewrite && { rewrite }), rewrittenTo };
+    return next;
+  }
+
   recordRemoved(removed: Explained['removed']): void {
     if (removed) this.#explained = { ...this.#explained, removed };
   }

@@ -3,6 +3,7 @@
 
 import type { Explained, ExplainedCandidate } from '../../../core/api/explain.ts';
 import { cacheKeyOf } from '../../../core/cache/cache-key.ts';
+import type { RewritePlan } from '../../../core/config/routing/rewrite-plan.ts';
 import type { SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { filterQuery } from '../../../core/http/forwarding/request-filters.ts';
@@ -47,6 +48,25 @@ export function cacheLocationOf(
   const cacheKey = cacheKeyOf(filterQuery(target, route.request), route.cache.key);
   return { cacheKey, slot: slotOfKey(cacheKey), shard: shardOfKey(shardMap, cacheKey) };
 }
+
+export function describeRewrite({
+  first,
+  rewrite,
+  candidates,
+}: RewritePlan): NonNullable<Explained['rewrite']> {
+  return {
+    route: first.route.id,
+    onStatus: rewrite.onStatus ?? [],
+    keepStatus: rewrite.keepStatus,
+    candidates: candidates.map(({ target, routed }) => ({
+      path: target.type === 'target' ? shownPath(target) : null,
+      route: routed?.route.id ?? null,
+    })),
+  };
+}
+
+/** Clients choose its length, and explanations are stored. */
+export const shownPath = ({ path }: Target): string => path.slice(0, 2_048);
 
 export function candidateLines(
   pool: Pick<RuntimePool, 'backends'>,

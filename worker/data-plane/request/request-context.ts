@@ -13,6 +13,7 @@ import {
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
+import type { RewritePlan } from '../../../core/config/routing/rewrite-plan.ts';
 import { type Requester, routeTableOf } from '../../../core/config/routing/route-table.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import type { SelectingFields } from '../../../core/http/caching/vary.ts';
@@ -34,6 +35,7 @@ import type { DecisionRecord } from '../decisions/decision-record.ts';
 import { fallbackInUse, splitPoolOf } from '../pools/choose-pool.ts';
 import { type ClientAffinity, withoutAffinityCookies } from '../pools/client-affinity.ts';
 import { stickySplitPool } from '../pools/split-affinity.ts';
+import type { EdgeError } from './edge-error.ts';
 import { isWebSocketHandshake, outboundFields } from './outbound-fields.ts';
 import type { SpeculativeLookup } from './speculative-result.ts';
 
@@ -335,6 +337,18 @@ export interface RequestState {
   cookie: string | null;
   /** Null unless an auth service has admitted the request. */
   admission: Admission | null;
+  /** Null in the request's first pass. Each path that it is rewritten to has a state of its own. */
+  rewritten: RewrittenPass | null;
+}
+
+export interface RewrittenPass {
+  readonly plan: RewritePlan;
+  readonly path: string;
+  /** What the rules of the earlier passes have counted; null if they had none. */
+  readonly earlier: ResponseFinalizer | null;
+  hasPassedRules: boolean;
+  /** The edge's error in the first pass, if the client gets this pass's response instead. */
+  replacedError: EdgeError | null;
 }
 
 /** The result of the `forwardAuth` rules that a request has passed. */
@@ -347,6 +361,8 @@ export interface Admission {
 /** What the rules of a route do to its response at the end. */
 export interface ResponseFinalizer {
   rateFields: Fields;
+  /** The rate limits that have counted the request. Each does so once, however many passes meet it. */
+  countedBy: readonly string[];
   /** The response is the route's own fixed response, so it is not an error. */
   isFixed: boolean;
   /** `isOwnError`: the edge made the response because something went wrong. */

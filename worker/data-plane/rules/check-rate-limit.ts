@@ -26,6 +26,7 @@ export async function checkRateLimit(
     received,
     state: { ruled },
   } = ctx;
+  if (ruled?.countedBy.includes(route.id)) return null;
   const { requests, windowSeconds, scope, status } = rateLimit;
   const key = rateKey(route.id, { target, received, clientIp }, rateLimit.key);
   const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
@@ -34,6 +35,7 @@ export async function checkRateLimit(
       ? edge.rateLimits.take(key, rule)
       : await edge.rateLimits.takeShared(key, rule, counterOf(ctx, route, key));
   if (ruled) {
+    if (usage.isAllowed) ruled.countedBy = [...ruled.countedBy, route.id];
     const limitFields = rateFields(rule, usage);
     // Clients that read one policy must see the exhausted one.
     ruled.rateFields =

@@ -27,11 +27,15 @@ const PRESERVED_HEADERS = [
 
 export class RuledRoute implements ResponseFinalizer {
   readonly #ctx: RequestContext;
-  rateFields: Fields = [];
+  rateFields: Fields;
+  countedBy: readonly string[];
   isFixed = false;
 
   constructor(ctx: RequestContext) {
     this.#ctx = ctx;
+    const earlier = ctx.state.rewritten?.earlier;
+    this.rateFields = earlier?.rateFields ?? [];
+    this.countedBy = earlier?.countedBy ?? [];
   }
 
   finish(response: Response, isOwnError: boolean): Response {

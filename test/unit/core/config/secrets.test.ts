@@ -23,6 +23,7 @@ const PUBLIC_FIELDS = Object.entries({
     'trustedProxies.* trustedHeaders.* removeHeaders.* removeCookies.* keepCookies.* removeQuery.* ' +
     'stripPathPrefix addPathPrefix setHeaders.*.secret',
   'routes.*.forwardAuth': 'pool copyHeaders.*',
+  'routes.*.rewrite': 'paths.*',
   'routes.*.cors': 'origins.* methods.* headers.*',
   'routes.*.response': 'removeHeaders.*',
   'routes.*.cache': 'targetedFields.* tagsHeader purgeAllow.*',

@@ -1,0 +1,68 @@
+// Works out where a route's `rewrite` may take one request, before anything is sent: the new targets and their routes.
+// The edge and `explain` follow the same plan.
+import { type ParsedTarget, parseTarget, type Target } from '../../http/url/target.ts';
+import { fillPath, type Rewrite } from '../../site-rules/rewrite.ts';
+import type { Route } from '../schema/schema.ts';
+import { wildcardsOf } from './route-matcher.ts';
+import type { Requester, Routed, RouteTable } from './route-table.ts';
+
+export interface RewritePlan {
+  readonly first: Routed;
+  readonly rewrite: Rewrite;
+  /** In order. One that is no valid target ends the request when its turn comes. */
+  readonly candidates: readonly { readonly target: ParsedTarget; readonly routed: Routed | null }[];
+  /** The routes and guards of all passes. What one of them keeps from origins is kept from them in every pass. */
+  readonly routes: readonly Route[];
+}
+
+export interface RewrittenRequest {
+  /** The target of the received request. */
+  readonly requested: Target;
+  readonly method: string;
+  readonly requester: Requester;
+  /** False if it has a body or is a WebSocket handshake, which can be sent only once. */
+  readonly isRepeatable: boolean;
+}
+
+/** Null if the route has no `rewrite` for this request. */
+export function planRewrite(table: RouteTable, first: Routed, request: RewrittenRequest): RewritePlan | null {
+  const { requested, method, requester, isRepeatable } = request;
+  const { rewrite } = first.route;
+  if (rewrite === undefined) return null;
+  if (rewrite.onStatus && !(isRepeatable && (method === 'GET' || method === 'HEAD'))) return null;
+  const candidates = rewrittenTargets(first, requested)
+    // The same URL would only give the same response again.
+    .filter((target) => !(rewrite.onStatus && isSame(target, requested)))
+    .map((target) => ({
+      target,
+      routed: target.type === 'target' ? table.route(target, method, requester) : null,
+    }));
+  const routes = [first, ...candidates.map(({ routed }) => routed)].flatMap((routed) =>
+    routed === null ? [] : [routed.route, ...(routed.guards ?? [])],
+  );
+  return { first, rewrite, candidates, routes };
+}
+
+const isSame = (target: ParsedTarget, { pathAndQuery }: Target): boolean =>
+  target.type === 'target' && target.pathAndQuery === pathAndQuery;
+
+/** They have the scheme and host of the received request, because each route has its own trusted proxies. */
+export function rewrittenTargets({ route, target }: Routed, requested: Target): ParsedTarget[] {
+  const { paths = [], onStatus } = route.rewrite ?? {};
+  const { pathParts } = wildcardsOf(route, [target, requested]);
+  const query = onStatus ? '' : requested.query;
+  return paths.map((template) => {
+    const path = fillPath(template, requested.path, pathParts);
+    if (path === null) return { type: 'bad-target', reason: 'dot-segment' };
+    return parseTarget(`${requested.scheme}://${requested.host}${path}${query}`);
+  });
+}
+
+/** The body limit of a pass after the first: the lower of both routes'. */
+export function bodyLimitAfter({ first }: RewritePlan, { bodyBytesMax }: Routed): number | null {
+  if (first.bodyBytesMax === null) return bodyBytesMax;
+  return Math.min(first.bodyBytesMax, bodyBytesMax ?? first.bodyBytesMax);
+}
+
+/** A route that only rewrites has none, and then cannot serve a path that was rewritten to it. */
+export const hasPool = ({ pool, split }: Route): boolean => (pool ?? split) !== undefined;
