@@ -2,8 +2,11 @@
 // configuration versions, backend health statuses, the shard map and its replicas. Edges poll it and cache the result.
 // Each change is one synchronous transaction, so if two administrators change the same version, exactly one succeeds.
 // This class only dispatches to the parts in directory/.
+
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';
+import type { Discovery } from '../core/config/schema/discovery-schema.ts';
+import type { Findings } from '../core/discovery/lookup-state.ts';
 import type { LoggedPurge } from '../core/purging/rollback-detector.ts';
 import type { JobProgress } from '../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../core/resharding/job/job.ts';
@@ -128,6 +131,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
 
   reportVerdicts(pool: string, vantage: string, statuses: Record<string, HealthStatus>): Promise<void> {
     return this.#health.report(pool, vantage, statuses);
+  }
+
+  reportMembers(pool: string, vantage: string, discovery: Discovery, findings: Findings): Promise<void> {
+    return this.#health.reportMembers(pool, vantage, discovery, findings);
   }
 
   proofsOf(pool: string): Promise<(readonly [string, number])[]> {

@@ -1,17 +1,24 @@
 // The Durable Object that runs the active health checks of one pool from one vantage (probe location) and reports the
 // results to the Directory, which passes them to all edges. So the cost does not grow with the number of edges. It also
 // probes at once when an edge suspects a backend. It runs on alarms: between probes the object may hibernate, and a
-// restart loses nothing.
+// restart loses nothing. The monitor of a pool's first vantage also makes the lookups of its service discovery.
+import type { Discovery, KvDiscovery } from '../core/config/schema/discovery-schema.ts';
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
+import { type Found, LOOKUP_TIMEOUT_MS } from '../core/discovery/lookup-state.ts';
+import { monitorVantagesOf } from '../core/discovery/members.ts';
+import { membersOfKeys, type Registration } from '../core/discovery/registrations.ts';
+import { defaultResolvers } from '../core/discovery/resolvers.ts';
 import type { SuspicionReply } from '../core/load-balancing/health/suspicion-throttle.ts';
 import { heartbeatIntervalMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newTransportLimits, type TransportLimits } from '../core/origins/transport.ts';
 import { type Random, seededRandom } from '../core/random.ts';
 import { within } from '../runtime/waiting.ts';
 import { type CauseOfError, probeForCause } from './health-monitor/cause-of-error.ts';
+import { findInDns } from './health-monitor/dns-members.ts';
+import { MemberFinder } from './health-monitor/member-finder.ts';
 import { type Assignment, MonitorStore } from './health-monitor/monitor-store.ts';
 import { probe, probeAll } from './health-monitor/probe.ts';
 import { probeAddressOf } from './health-monitor/probe-address.ts';
@@ -30,7 +37,12 @@ import {
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import { awaitMajority } from './health-monitor/vantage-majority.ts';
-import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
+import type {
+  BackendProbeState,
+  HealthMonitorRpc,
+  LookupStatus,
+  ProbeRound,
+} from './interfaces/health-monitor.ts';
 import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
@@ -39,6 +51,8 @@ interface HealthMonitorEnv {
   readonly HEALTH_MONITOR: DurableObjectNamespace;
   /** Set if a socket that fails to open indicates a problem with the backend, which is not so on Cloudflare. */
   readonly ROUNDEL_SOCKETS_TELL?: string;
+  /** The DNS servers of a self-hosted edge's machine. */
+  readonly ROUNDEL_SYSTEM_RESOLVERS?: string;
 }
 
 /** The platform lets one invocation wait for this many connections. */
@@ -68,9 +82,10 @@ const PASSIVE_CHECKS_WAIT_MS = 500;
 /** The length limit for the description of a failure, which is stored with the health status. */
 const FAILURE_CHARACTERS_MAX = 100;
 
-export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements HealthMonitorRpc {
+export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements HealthMonitorRpc {
   readonly #random: Random;
   readonly #store: MonitorStore;
+  readonly #finder: MemberFinder;
   #assignment: Assignment | null = null;
   #state: MonitorState;
   #reporting = false;
@@ -90,13 +105,26 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#random = seededRandom(crypto.getRandomValues(new Uint32Array(1))[0] ?? 0);
     this.#store = new MonitorStore(ctx.storage.sql);
     this.#state = this.#store.readState();
+    this.#finder = new MemberFinder({
+      stored: this.#store.readLookup(),
+      write: (stored) => this.#store.writeLookup(stored),
+      lookUp: (discovery) => this.#lookUp(discovery),
+      report: (discovery, findings) => {
+        const { pool = '', vantage = '' } = this.#assignment ?? {};
+        return directoryOf(this.env).reportMembers(pool, vantage, discovery, findings);
+      },
+      now: () => Date.now(),
+    });
     ctx.blockConcurrencyWhile(async () => {
       this.#assignment = await this.#store.readAssignment();
       // Alarms stop after six failures in a row, and may be far ahead if the clock was set back. So the next one is
       // set whenever the object wakes up.
       const alarmAt = await ctx.storage.getAlarm();
       const definition = this.#assignment?.definition ?? null;
-      const latestAt = Date.now() + 2 * (definition?.health?.intervalMs ?? Infinity);
+      const latestAt =
+        Date.now() +
+        2 *
+          Math.min(definition?.health?.intervalMs ?? Infinity, definition?.discovery?.intervalMs ?? Infinity);
       if (alarmAt !== null && alarmAt <= latestAt) return;
       if (alarmAt !== null) this.#state = redefine(this.#state, definition, Date.now());
       await this.#scheduleAlarm();
@@ -112,6 +140,8 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#probesMax = Number.POSITIVE_INFINITY;
     this.#state = markAllUnreported(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
     this.#store.writeAssignment(this.#assignment);
+    const isFirst = definition !== null && monitorVantagesOf(definition)[0] === vantage;
+    this.#finder.configure(isFirst ? definition.discovery : undefined);
     this.#store.writeState(this.#state);
     this.ctx.waitUntil(this.#report());
     await this.#scheduleAlarm();
@@ -120,6 +150,13 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   async status(): Promise<Record<string, BackendProbeState>> {
     return probeStates(this.#state);
   }
+
+  async lookupStatus(): Promise<LookupStatus> {
+    return this.#finder.status();
+  }
+
+  /** Reading keys takes the edge's code, which cannot be in durable-objects/. */
+  abstract readRegistrations(discovery: KvDiscovery): Promise<readonly Registration[]>;
 
   async probeOnce(definition: Pool, vantage: string): Promise<ProbeRound> {
     return probeAll(definition, vantage, PROBES_AT_ONCE, this.env, this.#causeOf());
@@ -155,7 +192,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   /** Sets the next alarm whatever goes wrong. */
   override async alarm(): Promise<void> {
     try {
-      await this.#probeDue();
+      await this.#withLookups(this.#probeDue());
       await this.#report();
     } catch (error) {
       console.error(
@@ -164,6 +201,35 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     } finally {
       await this.#scheduleAlarm();
     }
+  }
+
+  /** Makes the lookups that are due until `probing` ends. Neither waits for the other, since both can be slow. */
+  async #withLookups(probing: Promise<void>): Promise<void> {
+    for (let nextAt = this.#finder.nextAt(); nextAt !== null; nextAt = this.#finder.nextAt()) {
+      if (nextAt > Date.now() && (await within(probing, nextAt - Date.now())) !== null) break;
+      this.ctx.waitUntil(this.#discover());
+    }
+    await probing;
+  }
+
+  async #discover(): Promise<void> {
+    await this.#finder.lookUpIfDue();
+    await this.#report();
+    await this.#scheduleAlarm();
+  }
+
+  async #lookUp(discovery: Discovery): Promise<Found> {
+    if (discovery.type === 'kv') {
+      const registrations = await within(this.readRegistrations(discovery), LOOKUP_TIMEOUT_MS);
+      if (registrations === null)
+        throw new Error(`the shards did not respond within ${LOOKUP_TIMEOUT_MS} ms`);
+      return membersOfKeys(registrations, discovery.urls);
+    }
+    const { queryAt } = await import('./health-monitor/dns-query.ts');
+    return findInDns(
+      discovery,
+      queryAt(discovery.resolvers ?? defaultResolvers(this.env.ROUNDEL_SYSTEM_RESOLVERS)),
+    );
   }
 
   async #probeDue(): Promise<void> {
@@ -261,7 +327,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   }
 
   /**
-   * Reports every health status that the Directory has not confirmed. With `isHeartbeat` it reports even if there are
+   * Reports the members and every health status that the Directory has not confirmed. With `isHeartbeat` it reports even if there are
    * none. Makes one call at a time. Statuses are stored before they are reported, so that no restart reuses their
    * epochs. Never throws: an alarm retries it.
    */
@@ -270,6 +336,7 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
     this.#reporting = true;
     try {
       for (let mustReport = isHeartbeat; ; mustReport = false) {
+        while (this.#finder.hasUnreported()) await this.#finder.report();
         const statuses = unreportedStatuses(this.#state);
         if (this.#assignment === null || (!mustReport && Object.keys(statuses).length === 0)) return;
         this.#store.writeState(this.#state);
@@ -289,10 +356,11 @@ export class HealthMonitor extends ResumableObject<HealthMonitorEnv> implements 
   /** Sets the object's only alarm for whatever is due next, or removes it if nothing is. */
   async #scheduleAlarm(): Promise<void> {
     const probeAt = earliestProbeAt(this.#state);
-    const hasUnreported = Object.keys(unreportedStatuses(this.#state)).length > 0;
+    const hasUnreported =
+      this.#finder.hasUnreported() || Object.keys(unreportedStatuses(this.#state)).length > 0;
     const retryAt = hasUnreported ? Date.now() + REPORT_RETRY_MS : null;
-    if (probeAt === null && retryAt === null) await this.ctx.storage.deleteAlarm();
-    else await this.ctx.storage.setAlarm(Math.min(probeAt ?? Infinity, retryAt ?? Infinity));
+    const dueAt = Math.min(probeAt ?? Infinity, retryAt ?? Infinity, this.#finder.nextAt() ?? Infinity);
+    await (dueAt === Infinity ? this.ctx.storage.deleteAlarm() : this.ctx.storage.setAlarm(dueAt));
   }
 }
 

@@ -115,7 +115,10 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     try {
       if (nowMs - this.#freedSlotsAt < FREE_SLOTS_EVERY_MS || !this.counters.isNearlyFull()) return;
       this.#freedSlotsAt = nowMs;
-      const names = new ConfiguredNames((await directoryOf(this.env).current()).config);
+      // Unlike the document, a snapshot has the discovered backends.
+      const { config } = await directoryOf(this.env).snapshot({ version: -1, healthEpoch: -1, mapEpoch: -1 });
+      if (config === null) return;
+      const names = new ConfiguredNames(config);
       this.ctx.storage.transactionSync(() => this.counters.dropRemovedSeries(names));
     } catch (error) {
       console.warn(`Cannot free the series of removed backends: ${String(error)}`);

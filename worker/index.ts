@@ -1,4 +1,6 @@
 // The Worker's entry point: its handler, and the Durable Object classes that the platform requires it to export.
+import type { KvDiscovery } from '../core/config/schema/discovery-schema.ts';
+import { HealthMonitor as Monitor } from '../durable-objects/health-monitor.ts';
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
 import { REPLICA_SHARES } from '../durable-objects/storage/isolate-shares.ts';
 import { edgeOf, shareMemoryWith } from './isolate/compose.ts';
@@ -7,7 +9,6 @@ import { serve } from './serve.ts';
 import type { Env } from './types/env.ts';
 
 export { Directory } from '../durable-objects/directory.ts';
-export { HealthMonitor } from '../durable-objects/health-monitor.ts';
 export { ShardReplica } from '../durable-objects/shard-replica.ts';
 export { Telemetry } from '../durable-objects/telemetry.ts';
 
@@ -23,6 +24,14 @@ export class PurgeCoordinator extends Coordinator {
   async combine(request: CombinerRequest): Promise<CombinerReply> {
     const { combine } = await import('./kv/redis/combiner.ts');
     return combine({ edge: edgeOf(this.env as Env), context: this.ctx }, request);
+  }
+}
+
+/** Gives the health monitor the edge's key-value client, with which it finds the backends that register themselves. */
+export class HealthMonitor extends Monitor {
+  override async readRegistrations(discovery: KvDiscovery) {
+    const { readRegistrations } = await import('./kv/store/read-registrations.ts');
+    return readRegistrations({ edge: edgeOf(this.env as Env), context: this.ctx }, discovery);
   }
 }
 

@@ -14,6 +14,10 @@ const candidateSchema = z.object({
     .object({ name: z.string(), problem: z.string().nullable().describe('Why it cannot be used.') })
     .optional()
     .describe('Only for a backend with a `binding`.'),
+  isDiscovered: z
+    .literal(true)
+    .optional()
+    .describe("Only for a backend that the pool's `discovery` has found."),
 });
 
 const decisionFields = {

@@ -112,8 +112,25 @@ export const healthSchema = z
                 "End of the backend's ejection by outlier detection in the responding isolate; epoch ms.",
               ),
             reason: z.string(),
+            discovered: z
+              .object({ url: z.string(), weight: z.number(), priority: z.int() })
+              .optional()
+              .describe('Absent for a backend of the configuration.'),
           }),
         ),
+        discovery: z
+          .object({
+            type: z.enum(['dns', 'srv', 'kv']),
+            lastSuccessAt: z.int().nullable().describe('The last successful lookup, epoch ms.'),
+            lastError: z.string().nullable().describe('Null if the last lookup succeeded.'),
+            emptySince: z
+              .int()
+              .nullable()
+              .describe('Since when lookups find nothing, epoch ms; null once that is believed.'),
+            skipped: z.array(z.string()).describe('Up to 100 keys or records that cannot be used, and why.'),
+          })
+          .optional()
+          .describe('Absent unless the pool has `discovery`.'),
       }),
     ),
   })

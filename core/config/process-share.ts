@@ -48,7 +48,8 @@ function backendsForProcess(backends: readonly Backend[], { index, of }: Process
     const permits = shareOf(maxInFlight, { index: (index + i) % of, of });
     return permits === 0 ? { ...backend, state: 'disabled' } : { ...backend, maxInFlight: permits };
   });
-  const isActive = ({ state }: Backend) => state === 'active';
+  // Discovered backends may leave without this being computed again.
+  const isActive = (backend: Backend) => backend.state === 'active' && !('isDiscovered' in backend);
   if (divided.some(isActive) || !backends.some(isActive)) return divided;
   return backends.map((backend, i) =>
     backend.state === divided[i]?.state ? divided[i] : { ...backend, maxInFlight: 1 },

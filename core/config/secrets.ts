@@ -22,6 +22,8 @@ const webhookUrl: Redactor = (value) => `${/^https?:\/\/[\w.:-]+\//.exec(value)?
 
 /** `*` is any key or index. A test requires every string field of the schema to be listed here or declared public. */
 export const SECRET_FIELDS: Readonly<Record<string, Redactor>> = {
+  // The path of a DNS-over-HTTPS URL may identify an account.
+  'pools.*.discovery.resolvers.*': (value, path) => (value.includes('/') ? webhookUrl(value, path) : value),
   'pools.*.health.path': query,
   'pools.*.health.headers.*': header,
   'pools.*.health.expect.header.*': header,

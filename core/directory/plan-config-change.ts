@@ -1,5 +1,6 @@
 // Decides what the Directory (the singleton object that stores the configuration) does with an edit: reject it, preview
 // it, or store it. This module needs the configuration's schema, so it must not be imported at an isolate's start.
+
 import type { ConfigVersion, VersionSummary } from '../api/config.ts';
 import type { ResizePreview } from '../api/shard-job.ts';
 import { type ConfigDiff, diffConfigs } from '../config/diff.ts';
@@ -13,6 +14,7 @@ import { sizeErrors } from '../config/validate/document-size.ts';
 import { parseConfig } from '../config/validate/parse-config.ts';
 import { checkSecrets } from '../config/validate/secret-rules.ts';
 import { warningsAbout } from '../config/validate/warnings.ts';
+import { type MembersByPool, withMembers } from '../discovery/members.ts';
 import type { NewEvent } from '../events/event.ts';
 import { newPreviewBudget, previewPool } from '../load-balancing/selection/preview-shares.ts';
 import type { StatedShards } from '../resharding/job/requested-layout.ts';
@@ -42,6 +44,8 @@ export interface ConfigChangeContext {
   readonly current: ConfigVersion;
   /** The current version with its defaults. */
   currentConfig(): Config;
+  /** What service discovery has found, for the preview. Default: nothing. */
+  readonly members?: MembersByPool;
   findVersion(version: number): ConfigDocument | null;
   /** `shards` in the file that was adopted last. */
   shardsInFile(): StatedShards;
@@ -124,12 +128,15 @@ export function planConfigChange(
   ];
   if (dryRun) {
     const budget = newPreviewBudget();
+    const { members = {} } = context;
     return {
       type: 'dry-run',
       ...(warnings.length > 0 && { warnings }),
       diff: diffConfigs(current.config, document),
       preview: {
-        ...previewConfig(before, after, (from, to) => previewPool(from, to, budget)),
+        ...previewConfig(withMembers(before, members), withMembers(after, members), (from, to) =>
+          previewPool(from, to, budget),
+        ),
         ...(resize.type !== 'none' && { shards: resize.preview }),
       },
     };

@@ -165,6 +165,28 @@ export const CATALOGUE = {
     when: 'the backend is up from all vantage points again',
     message: ({ subject }: With) => `backend ${plain(subject)} is reachable from all regions again`,
   },
+  'discovery-failed': {
+    severity: 'warning',
+    when: "a lookup of a pool's [discovery](discovery.md) failed; the last list of backends stays",
+    message: ({ subject, reason }: With<'reason'>) =>
+      `discovery for pool ${plain(subject)} is failing, so its backends are unchanged: ${plain(reason)}`,
+    resolvedBy: 'discovery-recovered',
+    incident: {
+      subject: 'discovery',
+      todo: () => "Check the pool's `discovery`, and the resolver or shard that it reads",
+    },
+  },
+  'discovery-recovered': {
+    severity: 'info',
+    when: 'a lookup succeeded after a failed one, or the failing `discovery` was removed',
+    message: ({ subject }: With) => `discovery for pool ${plain(subject)} has stopped failing`,
+  },
+  'discovery-skipped': {
+    severity: 'warning',
+    when: 'discovery found a key or record that it cannot use, or more than 1,000 backends',
+    message: ({ subject, reason }: With<'reason'>) =>
+      `discovery for pool ${plain(subject)} skips ${plain(reason)}`,
+  },
   'origin-unreachable': { ...ATTEMPT_FAILED, when: 'a connection to a backend failed or was lost' },
   'origin-protocol': { ...ATTEMPT_FAILED, when: 'a backend sent an invalid HTTP response' },
   'origin-timeout': { ...ATTEMPT_FAILED, when: 'a request to a backend timed out' },

@@ -31,7 +31,11 @@ export function checkConfig({ pools, version }: StatusInputs, commands: Commands
   return [...routedPools].flatMap((name) => {
     const pool = name !== undefined && Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
     if (name === undefined || pool === undefined || hasUsableBackend(name)) return [];
-    const { backends } = pool;
+    const { backends, discovery } = pool;
+    if (discovery !== undefined && backends.length === 0) {
+      const what = noUsableBackend(name, 'discovery has found none');
+      return [problem(name, what, `See the result of the last lookup: ${commands.get('health')}`)];
+    }
     const why = backends.length === 0 ? 'it is empty' : listed(backends.map(whyNot));
     return [problem(name, noUsableBackend(name, why), `${remedy(name, backends, commands)}${rollback}`)];
   });

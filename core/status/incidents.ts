@@ -20,7 +20,7 @@ const CLEARS_AFTER_MS = 60_000;
 const RECENT_MAX = 200;
 
 export const isIncidentEvent = ({ type }: EventRecord): boolean =>
-  definitionOf(type).incident !== undefined || isHostEventType(type);
+  definitionOf(problemResolvedBy(type) ?? type).incident !== undefined || isHostEventType(type);
 
 /** `event` must pass `isIncidentEvent`. O(recent incidents). */
 export function withEvent(incidents: Incidents, event: StoredEvent, nowMs: number): Incidents {

@@ -34,10 +34,10 @@ export function groupProblems(status: StatusOutline, config: ConfigVersion | nul
   for (const [pool, { backends, usable }] of Object.entries(status.pools ?? {})) {
     const backendProblems = status.problems.filter(({ subject }) => subject.startsWith(`${pool}/`));
     const overflow = status.problems.find(({ subject, what }) => subject === pool && OVERFLOW.test(what));
-    const eligible = (ownValue(config.config.pools, pool)?.backends ?? []).filter(
-      ({ state = 'active', weight = 1 }) => isInRotation({ state, weight }),
-    );
-    const down = eligible.length - usable;
+    const { backends: configured = [], discovery } = ownValue(config.config.pools, pool) ?? {};
+    const eligible = configured.filter(({ state = 'active', weight = 1 }) => isInRotation({ state, weight }));
+    // Discovered backends are not in the document, and are always in rotation.
+    const down = eligible.length + (discovery ? backends - configured.length : 0) - usable;
     const affected = Math.max(
       down,
       backendProblems.length + Number(OVERFLOW.exec(overflow?.what ?? '')?.[1] ?? 0),

@@ -1,6 +1,10 @@
 // The Directory's side of health checks. It combines the health statuses that the health monitors report from their
 // vantages (probe locations). It also collects passive health checks ("proofs": a backend has just served a client
-// successfully) from the edges, so that the monitors can skip probes.
+// successfully) from the edges, so that the monitors can skip probes, and the members that discovery finds.
+import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
+import { jsonEquals } from '../../core/config/schema/json.ts';
+import type { Findings } from '../../core/discovery/lookup-state.ts';
+import { monitorVantagesOf } from '../../core/discovery/members.ts';
 import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 import { eventOfStatusChange } from './health-event.ts';
@@ -24,6 +28,36 @@ export class BackendHealth {
       state.healthStatuses.recordReport(pool, definition, vantage, statuses, Date.now()),
     );
     state.recordEvents(changes.flatMap((change) => eventOfStatusChange(pool, change, Date.now()) ?? []));
+  }
+
+  async reportMembers(
+    pool: string,
+    vantage: string,
+    discovery: Discovery,
+    findings: Findings,
+  ): Promise<void> {
+    const state = this.#state;
+    const { witnesses, config, members, healthStatuses, outbox, deliveries } = state;
+    await witnesses.ready();
+    const { version, config: before } = config.get();
+    const definition = Object.hasOwn(before.pools, pool) ? before.pools[pool] : undefined;
+    if (
+      !definition ||
+      monitorVantagesOf(definition)[0] !== vantage ||
+      !jsonEquals(definition.discovery, discovery)
+    )
+      return;
+    const events = state.transaction(() => {
+      const events = members.record(pool, findings, () => healthStatuses.bumpEpoch(), Date.now());
+      const after = config.get().config;
+      if (after === before || definition.health === undefined) return events;
+      // The monitors probe only the backends of the definition that they were given.
+      healthStatuses.keepOnly(after, Date.now());
+      outbox.add(before, after, version);
+      return events;
+    });
+    if (!outbox.isEmpty()) deliveries.start();
+    state.recordEvents(events);
   }
 
   recordPassiveChecks({ version, proofs }: SnapshotRequest): void {

@@ -104,6 +104,7 @@ export class Configuration {
     const plan = rules.planConfigChange(request, source.type, {
       current: versions.current(),
       currentConfig: () => config.orEmpty(),
+      members: this.#state.members.all(),
       findVersion: (version) => versions.find(version)?.config ?? null,
       shardsInFile: () => this.#shardsInFile(),
       shards: {
@@ -131,7 +132,7 @@ export class Configuration {
 
   /** Call within a transaction. */
   #store(plan: AcceptedChange, by: string, source: Source): void {
-    const { meta, versions, config, bounds, shards, healthStatuses, outbox } = this.#state;
+    const { meta, versions, config, bounds, shards, outbox } = this.#state;
     const { document, before, after, resize } = plan;
     if (source.type === 'file') {
       meta.write('fileDigest', source.digest);
@@ -143,7 +144,7 @@ export class Configuration {
     if (plan.isUnchanged) return;
     const { version } = versions.append(document, by, Date.now());
     bounds.update(after.staleness.boundMs, version, Date.now());
-    healthStatuses.keepOnly(after, Date.now());
+    this.#state.keepStateOf(after, Date.now());
     outbox.add(before, after, version);
     config.save(version, after);
   }

@@ -5,6 +5,7 @@ import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/p
 import { routedSince } from '../../core/config/routing/routing-history.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
+import { type MembersByPool, withMembers } from '../../core/discovery/members.ts';
 import type { VersionStore } from './version-store.ts';
 
 type ConfigRules = typeof import('./config-rules.ts');
@@ -21,12 +22,16 @@ export interface CurrentConfigParts {
   rules(): ConfigRules;
   /** The actual shard layout, which may differ from the document's. */
   shards(): ShardsOfState;
+  /** The same object until a list changes. */
+  members(): MembersByPool;
 }
 
 export class CurrentConfig {
   readonly #parts: CurrentConfigParts;
   readonly #store: ParsedConfigStore;
   #cached: Current | null = null;
+  #joined: { readonly from: Current; readonly members: MembersByPool; readonly current: Current } | null =
+    null;
   #routed: { readonly version: number; readonly since: readonly number[] } | null = null;
 
   constructor(parts: CurrentConfigParts) {
@@ -34,8 +39,17 @@ export class CurrentConfig {
     this.#store = new ParsedConfigStore(parts.sql, () => parts.rules().parserFingerprint());
   }
 
-  /** Throws if another release stored the configuration and this one cannot use it. */
+  /** With the discovered backends. Throws if another release stored the configuration and this one cannot use it. */
   get(): Current {
+    const [from, members] = [this.#configured(), this.#parts.members()];
+    if (this.#joined?.from !== from || this.#joined.members !== members) {
+      const known = this.#joined?.from === from ? this.#joined.current : from;
+      this.#joined = { from, members, current: { ...from, config: withMembers(known.config, members) } };
+    }
+    return this.#joined.current;
+  }
+
+  #configured(): Current {
     const { version, config: document } = this.#parts.versions.current();
     if (this.#cached?.version === version) {
       const shards = this.#parts.shards();
@@ -68,12 +82,12 @@ export class CurrentConfig {
   }
 
   /**
-   * Returns the configuration that a change starts from. It is empty if the current version cannot be used, so that it
-   * can be replaced.
+   * Returns the configuration that a change starts from, without discovered backends. It is empty if the current
+   * version cannot be used, so that it can be replaced.
    */
   orEmpty(): Config {
     try {
-      return this.get().config;
+      return this.#configured().config;
     } catch {
       return this.#parts.rules().defaultConfig();
     }

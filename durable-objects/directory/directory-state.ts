@@ -1,10 +1,13 @@
 // The state shared by the parts of the Directory, the singleton that stores the configuration and the shard map: its
 // stores, its transactions, and the link to its witnesses, two other objects that keep a copy of whatever could not be
 // rebuilt (core/directory). It also recovers from that copy if the Directory's storage was lost or rolled back.
+
 import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
 import { hasHigherNumbers, type RunningNumbers } from '../../core/directory/witnesses.ts';
+import { withMembers } from '../../core/discovery/members.ts';
 import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -19,6 +22,7 @@ import { HealthStatusStore } from './health-status-store.ts';
 import type { DiskEnv } from './host-disk.ts';
 import { JobProgressStore } from './job-progress-store.ts';
 import { guardJurisdiction } from './jurisdiction-guard.ts';
+import { MemberStore } from './member-store.ts';
 import { MetaStore, randomId } from './meta-store.ts';
 import { MonitorOutbox } from './monitor-outbox.ts';
 import { RecordStore } from './record-store.ts';
@@ -63,6 +67,7 @@ export class DirectoryState {
   readonly shards: ShardRegistry;
   readonly jobProgress: JobProgressStore;
   readonly healthStatuses: HealthStatusStore;
+  readonly members: MemberStore;
   readonly outbox: MonitorOutbox;
   readonly endedSessions: EndedSessions;
   /** The part of the stores that the witnesses copy. */
@@ -95,11 +100,13 @@ export class DirectoryState {
       () => this.bounds.largestInUse(Date.now()),
     );
     const { versions, shards, endedSessions } = this;
+    this.members = new MemberStore(sql);
     this.config = new CurrentConfig({
       sql,
       versions,
       rules: () => this.rules,
       shards: () => shards.settings(),
+      members: () => this.members.all(),
     });
     this.healthStatuses = new HealthStatusStore(sql, meta);
     this.outbox = new MonitorOutbox(sql, (pool, vantage) =>
@@ -188,6 +195,13 @@ export class DirectoryState {
     return map;
   }
 
+  /** Call within a transaction. Removes the members and health statuses that `config` has no place for. */
+  keepStateOf(config: Config, nowMs: number): void {
+    const events = this.members.keepOnly(config, nowMs);
+    if (events.length > 0) this.recordEvents(events);
+    this.healthStatuses.keepOnly(withMembers(config, this.members.all()), nowMs);
+  }
+
   recordEvents(events: readonly NewEvent[]): void {
     this.ctx.waitUntil(recordEvents(this.env, events, this.shards.settings().regions));
   }
@@ -215,7 +229,7 @@ export class DirectoryState {
     this.#deployment = this.meta.deployment();
     for (const group of this.shards.replaceOnlyCopies())
       this.ctx.waitUntil(retire(this.env.SHARD_REPLICA, group));
-    this.healthStatuses.keepOnly(after, at);
+    this.keepStateOf(after, at);
     this.outbox.add(before, after, this.versions.current().version);
     this.jobProgress.markRecovered(at);
     // The recovered record may be older than the deployment, so adopt again after this transaction.

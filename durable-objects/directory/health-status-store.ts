@@ -47,7 +47,7 @@ export class HealthStatusStore {
     )`);
   }
 
-  /** Increases with every change of a health status. Starts at 1, so that 0 can mean "knows nothing". */
+  /** Increases with every change of a health status or of a pool's members. Starts at 1, so that 0 can mean "knows nothing". */
   epoch(): number {
     return (this.#meta.read('healthEpoch') as number | undefined) ?? 1;
   }
@@ -88,7 +88,7 @@ export class HealthStatusStore {
       const change = this.#recountVotes(pool, id, vantages, isNew ? status.since : nowMs);
       return change === null ? [] : [{ ...change, downFromBefore: downBefore[index] ?? [] }];
     });
-    if (changed.length > 0) this.#bumpEpoch();
+    if (changed.length > 0) this.bumpEpoch();
     return changed;
   }
 
@@ -122,7 +122,7 @@ export class HealthStatusStore {
       if (!ids?.has(backend) || vantages === undefined) continue;
       if (this.#recountVotes(pool, backend, vantages, nowMs) !== null) isChanged = true;
     }
-    if (isChanged) this.#bumpEpoch();
+    if (isChanged) this.bumpEpoch();
   }
 
   /**
@@ -148,8 +148,11 @@ export class HealthStatusStore {
     return { backend, before, status, downFrom: downFrom(votes), of: vantages.length };
   }
 
-  #bumpEpoch(): void {
-    this.#meta.write('healthEpoch', this.epoch() + 1);
+  /** Makes the edges fetch the health statuses and members again. Returns the new epoch. */
+  bumpEpoch(): number {
+    const epoch = this.epoch() + 1;
+    this.#meta.write('healthEpoch', epoch);
+    return epoch;
   }
 }
 

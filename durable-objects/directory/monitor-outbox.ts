@@ -1,9 +1,10 @@
 // The Directory's transactional outbox of the HealthMonitors (one for each pool and probe location) that must be
 // notified of a configuration change. An entry is written together with the change and removed when the monitor has
 // replied. Monitors always get the current definition, so repeated and late deliveries do no harm.
-import { vantagesOf } from '../../core/config/schema/health-checks.ts';
+
 import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
+import { monitorVantagesOf } from '../../core/discovery/members.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
 
 interface Current {
@@ -85,6 +86,14 @@ export class MonitorOutbox {
             const { version: currentVersion, config } = current();
             const definition = probedPool(config, pool, vantage);
             await this.#monitorOf(pool, vantage).configure(pool, vantage, currentVersion, definition);
+            // Members change without a new version, perhaps during that call.
+            if (
+              definition?.discovery &&
+              !jsonEquals(definition, probedPool(current().config, pool, vantage))
+            ) {
+              tried.delete(keyOf(one));
+              return;
+            }
             this.#sql.exec(
               'DELETE FROM monitors_to_tell WHERE pool = ? AND vantage = ? AND version <= ?',
               ...[pool, vantage, currentVersion],
@@ -112,10 +121,10 @@ function keyOf({ pool, vantage, version }: Waiting): string {
 
 function vantagesIn(config: Config, name: string): readonly string[] {
   const pool = Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
-  return pool?.health === undefined ? [] : vantagesOf(pool.health);
+  return pool === undefined ? [] : monitorVantagesOf(pool);
 }
 
-/** The definition for a monitor. Null if there is nothing to probe from there. */
+/** The definition for a monitor. Null if there is nothing to probe or look up from there. */
 function probedPool(config: Config, name: string, vantage: string): Pool | null {
   return vantagesIn(config, name).includes(vantage) ? (config.pools[name] ?? null) : null;
 }

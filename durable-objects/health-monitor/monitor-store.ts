@@ -1,6 +1,8 @@
 // A health monitor's storage: its assignment (the pool definition to probe) in one row, and the state of its backends
 // in rows of a hundred each. So a round of probes for a usual pool writes one row, and the largest pool still fits.
+
 import type { Pool } from '../../core/config/schema/schema.ts';
+import type { StoredLookup } from './member-finder.ts';
 import type { MonitorState, ProbedBackend } from './probed-backends.ts';
 import { EMPTY_STATE } from './probed-backends.ts';
 
@@ -43,6 +45,14 @@ export class MonitorStore {
 
   writeAssignment(assignment: Assignment): void {
     this.#write('assignment', assignment);
+  }
+
+  readLookup(): StoredLookup | null {
+    return this.#read('lookup') as StoredLookup | null;
+  }
+
+  writeLookup(lookup: StoredLookup | null): void {
+    this.#write('lookup', lookup);
   }
 
   readState(): MonitorState {

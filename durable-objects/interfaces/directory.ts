@@ -8,8 +8,11 @@ import type { Retention, RetentionRequest } from '../../core/backup/retention.ts
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigEdit } from '../../core/config/edit.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
+import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { Findings } from '../../core/discovery/lookup-state.ts';
+import type { MembersByPool } from '../../core/discovery/members.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { BackendSuccess } from '../../core/load-balancing/health/success-log.ts';
 import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
@@ -48,6 +51,8 @@ export interface SnapshotRequest {
   readonly acceptsProvisional?: true;
   /** The edge has its configuration from a Directory of release 0.2.0, and needs it again with `routedSince`. */
   readonly lacksRoutedSince?: true;
+  /** The edge applies `members` to the configuration that it has, so it does not need that again when they change. */
+  readonly appendsMembers?: true;
 }
 
 /** `config`, `health` and `shardMap` are null if the edge has the current one. */
@@ -63,6 +68,8 @@ export interface SnapshotReply {
    */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses | null;
+  /** Sent with `config` or `health`, if any pool has discovered backends. They are already in `config`. */
+  readonly members?: MembersByPool | undefined;
   readonly shardMap: ShardMap | null;
   /** The deployment's random id. A Directory of version 0.1.0 does not send it. */
   readonly deployment?: string;
@@ -196,6 +203,8 @@ export interface DirectoryRpc {
    * epoch, and those of backends or from a vantage that the pool no longer has.
    */
   reportVerdicts(pool: string, vantage: string, statuses: Record<string, HealthStatus>): Promise<void>;
+  /** Called by a HealthMonitor with what it has looked up. Ignored if the pool has other settings or another monitor. */
+  reportMembers(pool: string, vantage: string, discovery: Discovery, findings: Findings): Promise<void>;
   /** For a HealthMonitor: the pool's backends that served clients successfully, and how many ms ago. */
   proofsOf(pool: string): Promise<(readonly [backend: string, ageMs: number])[]>;
   shardMap(): Promise<ShardMap>;

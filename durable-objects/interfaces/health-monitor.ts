@@ -35,6 +35,14 @@ export interface ProbeRound {
   readonly unprobed: readonly string[];
 }
 
+/** The state of a pool's service discovery. Times are epoch ms. */
+export interface LookupStatus {
+  readonly lastSuccessAt: number | null;
+  readonly emptySince: number | null;
+  readonly lastError: string | null;
+  readonly skipped: readonly string[];
+}
+
 export interface HealthMonitorRpc {
   /**
    * Idempotent; ignores a `version` older than the known one. Null ends probing, because the pool is gone or is no
@@ -47,6 +55,8 @@ export interface HealthMonitorRpc {
     definition: Config['pools'][string] | null,
   ): Promise<void>;
   status(): Promise<Record<string, BackendProbeState>>;
+  /** Earlier releases lack this call. */
+  lookupStatus(): Promise<LookupStatus>;
   /**
    * An edge saw the failure `sign` at a backend. This monitor has every vantage of the pool check the backend at
    * once, and returns what the majority found.

@@ -11,6 +11,7 @@ import {
 } from '../../core/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type CliInvocation, statusText } from '../../core/status/status-text.ts';
+import { lookupProblem } from '../../core/text/lookup-problem.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
@@ -41,11 +42,20 @@ export async function showHealth(api: ApiClient, output: Output): Promise<void> 
   const nowMs = Date.now();
   show(output, await api.health(), ({ pools }) => {
     const rows = Object.entries(pools).flatMap(([pool, { backends }]) =>
-      Object.entries(backends).map(([id, { state, administrative, since, reason }]) => {
-        return [`${pool}/${id}`, state, administrative, since && clockTime(since, nowMs), reason];
+      Object.entries(backends).map(([id, { state, administrative, since, reason, discovered }]) => {
+        const name = `${pool}/${id}${discovered ? ' (discovered)' : ''}`;
+        return [name, state, administrative, since && clockTime(since, nowMs), reason];
       }),
     );
-    return table(['backend', 'state', 'admin state', 'since', 'reason'], rows);
+    const backends = table(['backend', 'state', 'admin state', 'since', 'reason'], rows);
+    const lookups = Object.entries(pools).flatMap(([pool, { backends, discovery }]) => {
+      if (discovery === undefined) return [];
+      const { type, lastSuccessAt: at } = discovery;
+      const found = Object.values(backends).filter(({ discovered }) => discovered).length;
+      return [[pool, type, found, at && clockTime(at, nowMs), lookupProblem(discovery)]];
+    });
+    if (lookups.length === 0) return backends;
+    return `${backends}\n${table(['pool', 'discovery', 'backends', 'last success', 'problem'], lookups)}`;
   });
 }
 
@@ -179,8 +189,8 @@ export function explanationText(explained: Explained): string {
     pool !== null && `pool     ${plain(pool)}\nbackend  ${chosen === null ? 'none' : plain(chosen)}`,
     timeouts.length > 0 && `timeouts ${timeouts.join(', ')}`,
   ].filter((line) => line !== false);
-  const backends = candidates.map(({ backend, accepted, reason }) => [
-    backend,
+  const backends = candidates.map(({ backend, accepted, reason, isDiscovered }) => [
+    isDiscovered ? `${backend} (discovered)` : backend,
     accepted ? 'yes' : 'no',
     reason,
   ]);

@@ -6,6 +6,8 @@ export interface SchemaNode {
   readonly type?: string;
   readonly enum?: readonly unknown[];
   readonly anyOf?: readonly SchemaNode[];
+  readonly oneOf?: readonly SchemaNode[];
+  readonly const?: unknown;
   readonly default?: unknown;
   readonly description?: string;
   readonly minimum?: number;
@@ -34,16 +36,30 @@ function sectionsOf(node: SchemaNode, path: string, depth: number, about = ''): 
   const below: string[] = [];
   for (const field of fieldsOf(node)) {
     const inner = objectIn(field.node);
-    if (inner && depth < SECTION_DEPTH_MAX && fieldsOf(inner.node).length > 1) {
+    const forms = formsOf(field.node);
+    if (forms.length > 0 && depth < SECTION_DEPTH_MAX) {
+      below.push(
+        `${'#'.repeat(depth + 2)} \`${joined(path, field.name)}\``,
+        meaningOf(field.node),
+        ...forms.map(tableOf),
+      );
+    } else if (inner && depth < SECTION_DEPTH_MAX && fieldsOf(inner.node).length > 1) {
       const innerPath = joined(path, field.name + inner.suffix);
       below.push(...sectionsOf(inner.node, innerPath, depth + 1, meaningOf(field.node)));
     } else rows.push(...rowsOf(field));
   }
-  const table = ['| field | type | default | meaning |', '|---|---|---|---|', ...rows].join('\n');
+  const table = tableOf(rows);
   const head = path === '' ? '## General' : `${'#'.repeat(depth + 1)} \`${path}\``;
   const own = rows.length === 0 && path === '' ? [] : [head, about, rows.length > 0 ? table : ''];
   return [...own.filter((part) => part !== ''), ...below];
 }
+
+const tableOf = (rows: readonly string[]) =>
+  ['| field | type | default | meaning |', '|---|---|---|---|', ...rows].join('\n');
+
+/** The rows of each form of an object whose `type` decides which fields it has. */
+const formsOf = ({ oneOf = [] }: SchemaNode): string[][] =>
+  oneOf.map((form) => fieldsOf(form).flatMap(rowsOf));
 
 interface Field {
   readonly name: string;
@@ -96,6 +112,7 @@ function defaultOf(node: SchemaNode, isRequired: boolean): string {
 
 function typeOf(node: SchemaNode): string {
   if (node.enum) return node.enum.map((value) => `\`${value}\``).join(', ');
+  if (node.const !== undefined && node.description !== undefined) return `\`${node.const}\``;
   if (node.anyOf) return node.anyOf.map(typeOf).join(', or ');
   switch (node.type) {
     case 'integer':

@@ -1,6 +1,7 @@
 // Generates workerd's Cap'n Proto configuration for self-hosting: one Worker service for each listening address (an
 // "edge"), all from the same bundle and sharing the first one's Durable Objects, whose storage is SQLite on disk.
 // Secrets stay in the environment.
+import { getServers } from 'node:dns';
 import { join, relative } from 'node:path';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';
@@ -112,6 +113,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
           '(name = "BYTE_ECHO", service = "byte-echo")',
           '(name = "ROUNDEL_SOCKETS_TELL", text = "yes")',
           '(name = "ROUNDEL_ONE_MACHINE", text = "yes")',
+          `(name = "ROUNDEL_SYSTEM_RESOLVERS", text = ${text(getServers().join(' '))})`,
         ]
       : []),
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),

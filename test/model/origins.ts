@@ -27,6 +27,7 @@ export const headersOf = ({ headersDistinct }: IncomingMessage): HeaderMap =>
 export async function startOrigins(histories: ReadonlyMap<number, History>, now: () => Date) {
   const servers: Server[] = [];
   const services: Record<string, string> = {};
+  const registrations: Record<string, string> = {};
   const listen = async (name: string, isHealthy = true): Promise<number> => {
     const probed = { status: isHealthy ? 200 : 503, headers: {} };
     const server = serve(
@@ -37,13 +38,23 @@ export async function startOrigins(histories: ReadonlyMap<number, History>, now:
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return (server.address() as AddressInfo).port;
   };
-  const pools = Object.entries(POOLS).map(async ([pool, { backend, probed, ...given }]) => {
+  const pools = Object.entries(POOLS).map(async ([pool, { backend, probed, isDiscovered, ...given }]) => {
     // All sites share the pools, so one site's failures must not eject the backend of the others.
     const settings = { ...given, outlier: { maxEjectedRatio: 0 } };
     let port = await listen(pool, probed !== 'healthy');
     if (backend?.binding === BINDING) {
       services[BINDING] = `127.0.0.1:${port}`;
       port = await listen(`the URL of ${pool}`);
+    }
+    if (isDiscovered) {
+      registrations[pool] = `http://127.0.0.1:${port}`;
+      const discovery = {
+        type: 'kv' as const,
+        namespace: pool,
+        urls: ['http://127.0.0.1:*'],
+        intervalMs: 1_000,
+      };
+      return [pool, { ...settings, discovery }] as const;
     }
     const backends = [{ id: pool, url: `http://127.0.0.1:${port}`, ...backend }];
     if (!probed) return [pool, { ...settings, backends }] as const;
@@ -58,6 +69,7 @@ export async function startOrigins(histories: ReadonlyMap<number, History>, now:
   return {
     pools: Object.fromEntries<PoolDocument>(await Promise.all(pools)),
     services,
+    registrations,
     stop() {
       for (const server of servers) server.close().closeAllConnections();
     },

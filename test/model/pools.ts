@@ -6,6 +6,8 @@ export interface ModelPool {
   readonly backend?: { readonly state?: 'disabled'; readonly binding?: string };
   /** How `health.port` responds to probes. The backend's own port responds the opposite way. */
   readonly probed?: 'healthy' | 'unhealthy';
+  /** The backend is not in the configuration, but registers itself with a key. */
+  readonly isDiscovered?: boolean;
   readonly fallbackPool?: string;
   readonly strategy?: { readonly key: string[] };
   readonly affinity?: { type: 'cookie'; ttlSeconds: number; sameSite?: string; domain?: string };
@@ -23,7 +25,7 @@ const COOKIE = { type: 'cookie', ttlSeconds: 86_400 } as const;
 export const POOLS: Readonly<Record<string, ModelPool>> = {
   fetch: {},
   socket: { passHost: true },
-  canary: {},
+  canary: { isDiscovered: true },
   neighbor: {},
   disabled: { backend: { state: 'disabled' }, fallbackPool: 'fallback' },
   fallback: {},

@@ -70,6 +70,11 @@ export async function startRunner(): Promise<Runner> {
       await requestEdge(url, 'edge.test', { headers: { authorization: basicAuthOf(name) } });
     }
   }
+  for (const [pool, body] of Object.entries(origins.registrations)) {
+    await product.admin(`/v1/kv/${pool}/backend`, { method: 'PUT', body });
+    for (const edge of EDGES)
+      await waitUntil(async () => (await product.apiOf(edge).explain({ url: `http://${pool}/` })).chosen);
+  }
   for (const edge of EDGES) {
     for (const [pool, { probed }] of Object.entries(POOLS)) {
       if (!probed) continue;

@@ -11,6 +11,9 @@ const PROGRAMS = {
     variable: 'ROUNDEL_TEST_BROWSER',
     aliases: ['chromium-browser', 'google-chrome', 'google-chrome-stable'],
   },
+  // Debian has no Consul, so its test is skipped under CI too.
+  consul: { variable: 'ROUNDEL_TEST_CONSUL', aliases: [] },
+  dnsmasq: { variable: 'ROUNDEL_TEST_DNSMASQ', aliases: [] },
   haproxy: { variable: 'ROUNDEL_TEST_HAPROXY', aliases: [] },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
   'oauth2-proxy': { variable: 'ROUNDEL_TEST_OAUTH2_PROXY', aliases: [] },
@@ -27,7 +30,7 @@ type Program = keyof typeof PROGRAMS;
 /** Options for a test or suite that calls `programPath`: `it('…', needs('nginx'), () => …)`. */
 export function needs(program: Program): TestOptions {
   const isCi = !['', '0', 'false'].includes(process.env.CI ?? '');
-  return onlyIf(isCi || find(program) !== null, missing(program));
+  return onlyIf((isCi && program !== 'consul') || find(program) !== null, missing(program));
 }
 
 /** Like `needs`, but skips under CI too: for a program that Debian does not package. */

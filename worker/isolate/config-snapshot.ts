@@ -329,6 +329,7 @@ export class SnapshotSource {
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
         ...(known && known.routedSince === undefined && { lacksRoutedSince: true }),
+        ...(known?.members && { appendsMembers: true }),
         // A fallback snapshot may be newer than storage that was rolled back, and the Directory could not detect that.
         ...(caller.request !== null && !this.#isFallback && { acceptsProvisional: true }),
       });

@@ -1,8 +1,10 @@
 // The snapshot by which an isolate routes requests (configuration, backend health and shard map), and how partial
 // updates from the Directory, the Durable Object that stores them, are merged into it. config-snapshot.ts does the
 // polling.
+
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
+import { type MembersByPool, withMembers } from '../../core/discovery/members.ts';
 import type { HealthStatuses, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
 
 export interface EdgeSnapshot {
@@ -14,6 +16,8 @@ export interface EdgeSnapshot {
   /** For each route of `config`: since when it has had its URLs and pools, epoch ms. Absent if that is unknown. */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses;
+  /** The discovered backends, which are also in `config`. Absent if there have been none. */
+  readonly members?: MembersByPool;
   readonly shardMap: ShardMap;
   /**
    * Identifies this deployment, for CDN-Loop. The first release's Directory, which may still run during a deployment,
@@ -51,15 +55,31 @@ export function merge(known: EdgeSnapshot | null, update: SnapshotUpdate): EdgeS
   const health = isNewerHealth ? update.health : known?.health;
   const shardMap = update.shardMap ?? known?.shardMap;
   if (!config || !health || !shardMap) return known;
+  const members = mergeMembers(known, update, config);
   return {
     version: isNewerConfig ? update.version : (known?.version ?? update.version),
     boundSince: (isNewerConfig ? update.boundSince : known?.boundSince) ?? 0,
     healthEpoch: isNewerHealth ? update.healthEpoch : (known?.healthEpoch ?? update.healthEpoch),
-    config,
+    config: members === undefined ? config : withMembers(config, members),
+    ...(members && { members }),
     routedSince: isNewerConfig ? update.routedSince : known?.routedSince,
     health,
     shardMap:
       known && update.shardMap && update.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,
     deployment: update.deployment ?? known?.deployment,
   };
+}
+
+/** A pool keeps its members if the update has no list for it: a Directory that lost its storage must be told first. */
+function mergeMembers(
+  known: EdgeSnapshot | null,
+  update: SnapshotUpdate,
+  { pools }: Config,
+): MembersByPool | undefined {
+  if (known?.members === undefined)
+    return update.healthEpoch >= (known?.healthEpoch ?? 0) ? update.members : undefined;
+  const all = { ...known.members, ...(update.healthEpoch >= known.healthEpoch && update.members) };
+  return Object.fromEntries(
+    Object.entries(all).filter(([name]) => Object.hasOwn(pools, name) && pools[name]?.discovery),
+  );
 }

@@ -69,14 +69,14 @@ export interface PassedOver {
   readonly because: string;
 }
 
-const tables = new WeakMap<Config, RouteTable>();
+const tables = new WeakMap<Config['routes'], RouteTable>();
 
-/** Compiled at the first call for each configuration. */
+/** Compiled at the first call for each list of routes, which outlasts changes of a pool's members. */
 export function routeTableOf(config: Config): RouteTable {
-  let table = tables.get(config);
+  let table = tables.get(config.routes);
   if (!table) {
     table = compileRoutes(config.routes);
-    tables.set(config, table);
+    tables.set(config.routes, table);
   }
   return table;
 }

@@ -9,7 +9,7 @@ const ORIGIN =
   /^[a-z][a-z\d+.-]*:\/\/(?:(?:\*\.)?[\w-]+(?:\.[\w-]+)*|\[[\da-f:]+\])(?::(?:[1-9]\d{0,4}|\*))?$/;
 
 /** Browsers send an origin in one form only, so no other could match. */
-function originProblem(origin: string): string | null {
+export function originProblem(origin: string): string | null {
   if (origin === '*' || origin === 'null') return null;
   if (origin.length > 300 || !ORIGIN.test(origin) || origin !== origin.toLowerCase()) {
     return 'must be "*", "null", or an origin in lower-case ASCII without a path or final "/": "https://app.example.com", "https://*.example.com", "http://localhost:*"';

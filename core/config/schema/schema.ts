@@ -1,5 +1,6 @@
 // The schema of the configuration document. It validates documents, and its types, its JSON Schema and the tables of
 // docs/configuration.md are derived from it (npm run docs). Rules between several fields are in cross-field.ts.
+
 import * as z from 'zod';
 import { affinitySchema } from './affinity-schema.ts';
 import {
@@ -13,6 +14,7 @@ import {
 import { backupSchema } from './backup-schema.ts';
 import { checkedString } from './checked-string.ts';
 import { CRAWL_THRESHOLD_MAX, CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from './crawl-threshold.ts';
+import { discoverySchema } from './discovery-schema.ts';
 import * as rules from './field-rules.ts';
 import { healthSchema } from './health-schema.ts';
 import { backendId, poolName, regionName } from './names.ts';
@@ -92,6 +94,7 @@ export const backendSchema = z.strictObject({
 
 export const poolSchema = z.strictObject({
   backends: z.array(backendSchema).max(5_000).default([]),
+  discovery: discoverySchema.optional(),
   strategy: strategySchema.prefault({}),
   overprovisioning: z
     .number()

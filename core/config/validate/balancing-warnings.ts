@@ -24,7 +24,7 @@ export function warnAboutBalancing(config: Config, document: ConfigDocument, war
 }
 
 function warnAboutTiers(
-  { backends, strategy, preferRegion }: Pool,
+  { backends, discovery, strategy, preferRegion }: Pool,
   given: unknown,
   path: Path,
   warn: ReportIssue,
@@ -41,7 +41,11 @@ function warnAboutTiers(
       `is "${strategy.type}", which ignores the backends' weights: use "weighted-round-robin"`,
     );
   }
-  if (weightsByTier.size === 1 && getOwn(given, 'overprovisioning') !== undefined) {
+  if (
+    weightsByTier.size === 1 &&
+    discovery === undefined &&
+    getOwn(given, 'overprovisioning') !== undefined
+  ) {
     warn([...path, 'overprovisioning'], 'has no effect: all backends are in one tier');
   }
   const regions = new Set(backends.flatMap(({ region }) => region?.toLowerCase() ?? []));

@@ -42,8 +42,8 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
   if (health) warnAboutHealth(health, [...path, 'health'], warn);
 
   if (backends.length === 0) return;
-  if (hedge.enabled && backends.length === 1)
-    warnNoEffect(['hedge', 'enabled'], 'a hedge needs a second backend');
+  const countMax = pool.discovery === undefined ? backends.length : Number.POSITIVE_INFINITY;
+  if (hedge.enabled && countMax === 1) warnNoEffect(['hedge', 'enabled'], 'a hedge needs a second backend');
   if (queue.max > 0 && backends.every(({ maxInFlight }) => maxInFlight === 0)) {
     warnNoEffect(['queue', 'max'], 'no backend has a `maxInFlight`');
   }
@@ -53,7 +53,7 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
       'lets stalled responses use up `maxInFlight`, even after their clients have left',
     );
   }
-  if (isGiven('outlier', 'deviation') && outlier.deviation > 0 && backends.length < 5) {
+  if (isGiven('outlier', 'deviation') && outlier.deviation > 0 && countMax < 5) {
     warnNoEffect(['outlier', 'deviation'], 'it needs at least 5 backends');
   }
   const unlimited = backends.findIndex(({ refuses }) => !refuses);

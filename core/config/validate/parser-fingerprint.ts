@@ -18,6 +18,9 @@ export const DOCUMENT_OF_ALL_PARTS = {
       outlier: { maxEjectionMs: 1 },
     },
     long: { timeouts: { attemptMs: 3_000_000 }, retry: { backoffMs: 59_000 } },
+    dns: { discovery: { type: 'dns', name: 'a.test', port: 1, resolvers: ['[::1]:53'] } },
+    srv: { discovery: { type: 'srv', name: 'a.test', resolvers: ['[::1]:53'] } },
+    kv: { discovery: { type: 'kv', namespace: 'a', urls: ['*'] } },
   },
   routes: [
     {

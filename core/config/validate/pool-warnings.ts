@@ -6,7 +6,7 @@ import type { Config, Pool } from '../schema/schema.ts';
 
 /** O(backends + routes). */
 export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue): void {
-  const hasUsableBackend = compileHasUsableBackend(pools);
+  const hasUsableBackend = compileHasUsableBackend(pools, ({ discovery }) => discovery !== undefined);
   const referenced = new Set([
     ...routes.flatMap(({ pool, mirror, forwardAuth, split = [] }) => [
       pool,
@@ -27,7 +27,14 @@ export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue):
       warn(path, `${why}: requests to this pool get 503`);
     }
     warnAboutAddresses(pool.backends, path, warn);
-    if (pool.passHost && !isEmpty && pool.backends.every(({ hostHeader }) => hostHeader !== undefined)) {
+    if (pool.discovery?.type === 'kv' && pool.discovery.urls.includes('*')) {
+      warn(
+        ['pools', name, 'discovery', 'urls'],
+        'allows every origin: whoever can write keys can send traffic anywhere',
+      );
+    }
+    const isFixed = !isEmpty && pool.discovery === undefined;
+    if (pool.passHost && isFixed && pool.backends.every(({ hostHeader }) => hostHeader !== undefined)) {
       warn(['pools', name, 'passHost'], 'has no effect: every backend has a `hostHeader`');
     }
   }
@@ -35,11 +42,17 @@ export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue):
 
 /**
  * Returns a function that checks whether a pool or its fallback pools have a backend that takes new requests. Expects
- * fallbacks without cycles. O(backends) for all pools together.
+ * fallbacks without cycles. O(backends) for all pools together. `mayGetOne` makes a pool count without one.
  */
-export function compileHasUsableBackend(pools: Config['pools']): (name: string) => boolean {
+export function compileHasUsableBackend(
+  pools: Config['pools'],
+  mayGetOne: (pool: Pool) => boolean = () => false,
+): (name: string) => boolean {
   const known = new Map<string, boolean>();
-  const takes = (name: string): boolean => pools[name]?.backends.some(isInRotation) === true;
+  const takes = (name: string): boolean => {
+    const pool = pools[name];
+    return pool !== undefined && (mayGetOne(pool) || pool.backends.some(isInRotation));
+  };
   return (name) => {
     const passed: string[] = [];
     let at: string | undefined = name;

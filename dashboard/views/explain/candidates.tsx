@@ -60,6 +60,7 @@ export function Candidates({ explained }: { readonly explained: Explained | Expl
                   <a class="cut" href={linkTo('pools', explained.pool ?? '', backend)} title={backend}>
                     {backend}
                   </a>
+                  {candidate.isDiscovered && <span class="soft"> discovered</span>}
                 </th>
                 <td>{accepted ? 'yes' : <span class="bad">no</span>}</td>
                 {measure && <td class="num wide">{measure.format(score)}</td>}

@@ -51,7 +51,11 @@ export function BackendPanel(props: BackendPanelProps) {
       <Facts row={row} backend={backend} health={health} />
       {mayChange && isProbed && <ProbeNow pool={row.pool} id={row.id} />}
       <Traffic row={row} />
-      {mayChange && <Actions {...props} />}
+      {health.discovered ? (
+        <p class="soft after">Discovered. To drain or disable it, add a backend with the same URL.</p>
+      ) : (
+        mayChange && <Actions {...props} />
+      )}
     </Section>
   );
 }

@@ -1,5 +1,6 @@
 // One pool in the Pools view: its backends with their traffic shares, its hash ring if it uses consistent hashing, and
 // the detail panel of the chosen backend. An administrator also gets the forms that change the pool.
+
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { BackendHealth } from '../../../core/api/status.ts';
@@ -14,6 +15,7 @@ import { formatTimeSpan } from '../../words/times.ts';
 import { BackendPanel } from './backend-panel.tsx';
 import { BackendTable } from './backend-table.tsx';
 import { ACTIONS, type ActionName, type Situation } from './consequences.ts';
+import { Lookups, type LookupsProps, withDiscovered } from './discovery.tsx';
 import { gains, keyShares, strategyOf } from './key-shares.ts';
 import { AddBackend, ChangeStrategy } from './pool-forms.tsx';
 import { Rings } from './rings.tsx';
@@ -28,6 +30,7 @@ export interface PoolProps {
   readonly target: Target;
   readonly pool: PoolDocument;
   readonly health: Readonly<Record<string, BackendHealth>>;
+  readonly lookups?: LookupsProps['lookups'];
   readonly chosen: string | undefined;
   readonly children: ComponentChildren;
 }
@@ -66,6 +69,7 @@ export function Pool(props: PoolProps) {
           <Form target={target} pool={pool} onClose={() => setOpen(null)} />
         </Section>
       )}
+      {pool.discovery && <Lookups discovery={pool.discovery} lookups={props.lookups} />}
       <Backends {...props} />
     </>
   );
@@ -90,8 +94,11 @@ function healthOf({ backends = [] }: PoolDocument, reported: PoolProps['health']
   );
 }
 
-function Backends({ target, pool, health: reported, chosen, children }: PoolProps) {
+function Backends({ target, pool: configured, health: reported, chosen, children }: PoolProps) {
   const { name } = target;
+  const joined = withDiscovered(configured, reported);
+  // Each poll brings a new `reported`, while the shares are slow to compute.
+  const pool = useMemo(() => joined, [configured, joined === configured || JSON.stringify(joined.backends)]);
   const health = useMemo(() => healthOf(pool, reported), [pool, reported]);
   const [preview, setPreview] = useState<{ readonly id: string; readonly action: ActionName } | null>(null);
   const seen = useFeed(stats).value;
@@ -168,7 +175,7 @@ function Backends({ target, pool, health: reported, chosen, children }: PoolProp
       <BackendPanel
         key={row.id}
         target={target}
-        pool={pool}
+        pool={configured}
         row={row}
         backend={backend}
         health={seenOf}

@@ -37,6 +37,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
           target={{ current: document.value, name }}
           pool={pool}
           health={ownValue(seen.value.pools, name)?.backends ?? {}}
+          lookups={ownValue(seen.value.pools, name)?.discovery}
           chosen={chosenBackend}
         >
           <PoolEvents name={name} />

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/validate/warnings.ts';
 
-const PAGES = ['load-balancing', 'failures', 'caching', 'site-rules', 'redis'];
+const PAGES = ['load-balancing', 'discovery', 'failures', 'caching', 'site-rules', 'redis'];
 const POOL_NAMES = ['stable', 'canary', 'shadow', 'new', 'maintenance', 'auth'];
 const ROUTE_FIELDS = ['id', 'cache', 'request', 'errorPages'];
 const TOP_FIELDS = ['routeDefaults', 'routes', 'redis'];

@@ -1,7 +1,7 @@
 // Restarts the alarms of the Durable Objects on a self-hosted edge after a full disk, or after the loss of the file
 // that holds the alarms. They drive health probes, alerts, pending purges, resharding and shard maintenance.
 import { homeOf, singleObject } from '../../../core/config/named-objects.ts';
-import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
+import { monitorVantagesOf } from '../../../core/discovery/members.ts';
 import type { ResumableRpc } from '../../../durable-objects/interfaces/resumable.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { ReplicaNamespace } from '../../shards/shard-call.ts';
@@ -19,8 +19,8 @@ export async function resumeObjects(edge: Edge): Promise<void> {
     edge.purgeCoordinator(),
     ...(config.backup ? [edge.backupDriver()] : []),
     ...(job ? [singleObject(edge.env.PURGE_COORDINATOR, 'shard-driver', homeOf(edge.env.ROUNDEL_HOME))] : []),
-    ...Object.entries(config.pools).flatMap(([pool, { health }]) =>
-      (health ? vantagesOf(health) : []).map((vantage) => edge.healthMonitor(pool, vantage)),
+    ...Object.entries(config.pools).flatMap(([pool, definition]) =>
+      monitorVantagesOf(definition).map((vantage) => edge.healthMonitor(pool, vantage)),
     ),
     ...shardMap.groups.flatMap(({ members }) =>
       members.map(({ name, region }) => replicas.get(replicas.idFromName(name), { locationHint: region })),

@@ -1,8 +1,10 @@
 // Builds one pool's part of the `GET health` response: each backend's health status as the edges use it, and the latest
 // probe from each vantage (a location that runs health checks). The statuses come from the Directory, so they are shown
 // even if a vantage's monitor does not respond.
+
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import { isDiscovered } from '../../../core/discovery/members.ts';
 import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';
 import type { HealthStatus } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
@@ -42,6 +44,9 @@ export function poolHealth(
             administrative: backend.state,
             vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
             ejectedUntil: ejectedUntil(backend.id),
+            ...(isDiscovered(backend) && {
+              discovered: { url: backend.url, weight: backend.weight, priority: backend.priority },
+            }),
           },
         ];
       }),

@@ -4,7 +4,8 @@
 
 import { type Health, healthSchema } from '../../../core/api/status.ts';
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
-import type { Config } from '../../../core/config/schema/schema.ts';
+import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import { monitorVantagesOf } from '../../../core/discovery/members.ts';
 import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
 import { callDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
@@ -41,12 +42,14 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
     Object.entries(config.pools).map(async ([name, pool]) => {
       const healthStatuses = Object.hasOwn(health, name) ? (health[name] ?? {}) : {};
       const vantages = pool.health ? vantagesOf(pool.health) : [];
+      const pendingLookups = discoveryOf(call, name, pool);
       const probes = await Promise.all(
         vantages.map(async (vantage) => [vantage, await probesOf(call, name, vantage)] as const),
       );
       const passive = await pendingPassive;
       const passiveOf = (backend: string) => passive.get(`${name}/${backend}`);
-      return [name, poolHealth(pool, healthStatuses, probes, ejectionsOf(call, name), passiveOf)] as const;
+      const described = poolHealth(pool, healthStatuses, probes, ejectionsOf(call, name), passiveOf);
+      return [name, { ...described, ...(await pendingLookups) }] as const;
     }),
   );
   return { config, epoch: reply.healthEpoch, pools: visibleDiagnostics(call, Object.fromEntries(pools)) };
@@ -79,6 +82,27 @@ function ejectionsOf({ edge }: Call<unknown, unknown>, name: string): (backend: 
   const pool = snapshot && edge.pools.get(snapshot, name);
   if (!pool) return () => null;
   return (backend) => ejectedUntil(snapshot, pool, backend, edge.now());
+}
+
+/** Never rejects. */
+async function discoveryOf({ edge }: Call<unknown, unknown>, name: string, pool: Pool) {
+  const [vantage] = monitorVantagesOf(pool);
+  if (pool.discovery === undefined || vantage === undefined) return {};
+  const status = await callObject(
+    'directory-unavailable',
+    'reach the health monitor',
+    MONITOR_TIMEOUT_MS,
+    () => edge.healthMonitor(name, vantage).lookupStatus(),
+  ).catch(({ message }: Error) => ({
+    lastSuccessAt: null,
+    emptySince: null,
+    lastError: message,
+    skipped: [],
+  }));
+  const { lastSuccessAt, lastError, emptySince, skipped } = status;
+  return {
+    discovery: { type: pool.discovery.type, lastSuccessAt, lastError, emptySince, skipped: [...skipped] },
+  };
 }
 
 async function probesOf(call: Call<unknown, unknown>, pool: string, vantage: string): Promise<Probes> {

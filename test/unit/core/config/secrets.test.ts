@@ -13,6 +13,7 @@ import {
 const PUBLIC_FIELDS = Object.entries({
   'pools.*': 'strategy.key.* affinity.name affinity.sameSite affinity.domain fallbackPool refusals.field',
   'pools.*.backends.*': 'id url binding hostHeader region',
+  'pools.*.discovery': 'name namespace prefix urls.*',
   'pools.*.health':
     'expect.status.* monitors.*.expect.status.* path.secret headers.*.secret monitors.*.path.secret monitors.*.headers.*.secret',
   'routes.*':

@@ -32,7 +32,7 @@ it('docs/api.md has the current table: run `npm run docs`', () => {
 
 it('docs/status.md has the subject and the severities of every incident', () => {
   const incidents = EVENT_TYPES.filter((type) => definitionOf(type).incident);
-  expect(incidents).toHaveLength(10);
+  expect(incidents).toHaveLength(11);
   for (const type of incidents) {
     const { severity, incident } = definitionOf(type);
     const inStatus = `\`${incident?.subject ?? 'process-N'}\`, ${incident?.severity ?? severity}`;

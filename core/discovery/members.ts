@@ -1,0 +1,86 @@
+// The members of a pool, the backends that service discovery has found, and how they join its configured backends.
+// Membership is state, like health: it is in no version of the configuration.
+import { VANTAGE_DEFAULT, vantagesOf } from '../config/schema/health-checks.ts';
+import { type OriginUrl, parseOriginUrl } from '../config/schema/origin-url.ts';
+import type { Backend, Config, Pool } from '../config/schema/schema.ts';
+import { canonicalIp } from '../http/ip.ts';
+import { hashKey } from '../sharding/key-hash.ts';
+
+export type Member = Pick<Backend, 'id' | 'url' | 'weight' | 'priority'>;
+
+/** By pool. A pool has no entry before its first list. */
+export type MembersByPool = Readonly<Record<string, readonly Member[]>>;
+
+const ID_LENGTH_MAX = 64;
+const DEFAULT_PORTS = { http: 80, https: 443 } as const;
+
+/** The id depends only on host and port, so hashing and affinity cookies survive any change of the list. */
+export function memberAt(address: OriginUrl, weight = 1, priority = 0): Member {
+  const host = hostOf(address).replace(/[[\]]/g, '').replaceAll(':', '_');
+  const id = `${host}-${address.port ?? DEFAULT_PORTS[address.scheme]}`;
+  const hash = [1, 2].map((seed) => hashKey(id, seed).toString(36)).join('');
+  const shortened =
+    id.length > ID_LENGTH_MAX ? `${id.slice(0, ID_LENGTH_MAX - hash.length - 1)}-${hash}` : id;
+  return { id: shortened, url: canonicalUrl(address), weight, priority };
+}
+
+function hostOf({ host }: OriginUrl): string {
+  return host.startsWith('[') ? `[${canonicalIp(host.slice(1, -1))}]` : host.replace(/\.$/, '');
+}
+
+function canonicalUrl(address: OriginUrl): string {
+  const { scheme, port, basePath } = address;
+  const isDefault = port === null || port === DEFAULT_PORTS[scheme];
+  return `${scheme}://${hostOf(address)}${isDefault ? '' : `:${port}`}${basePath}`;
+}
+
+export const isDiscovered = (backend: Backend): boolean => 'isDiscovered' in backend;
+
+/**
+ * Appends each pool's members to its backends, in place of those that were appended before. Whatever does not change
+ * stays the same object, and so does everything that was built from it. O(pools + their members).
+ */
+export function withMembers(config: Config, members: MembersByPool): Config {
+  const changed = Object.entries(members).flatMap(([name, list]) => {
+    const pool = Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
+    const joined = pool?.discovery === undefined ? pool : poolWith(pool, list);
+    return joined === undefined || joined === pool ? [] : [[name, joined] as const];
+  });
+  return changed.length === 0
+    ? config
+    : { ...config, pools: { ...config.pools, ...Object.fromEntries(changed) } };
+}
+
+/** A configured backend with the same URL or id wins, which lets an operator disable a member. */
+function poolWith(pool: Pool, members: readonly Member[]): Pool {
+  const configured = pool.backends.filter((backend) => !isDiscovered(backend));
+  const taken = new Set(
+    configured.flatMap(({ id, url }) => {
+      const parsed = parseOriginUrl(url);
+      return [id, parsed.ok ? canonicalUrl(parsed.url) : url];
+    }),
+  );
+  const added = members.filter(({ id, url }) => !taken.has(id) && !taken.has(url));
+  if (areSameMembers(pool.backends.slice(configured.length), added)) return pool;
+  const defaults = { state: 'active', maxInFlight: 0, refuses: true, isDiscovered: true } as const;
+  return { ...pool, backends: [...configured, ...added.map((member) => ({ ...member, ...defaults }))] };
+}
+
+export function areSameMembers(a: readonly Member[], b: readonly Member[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(
+      ({ url, weight, priority }, i) =>
+        url === b[i]?.url && weight === b[i].weight && priority === b[i].priority,
+    )
+  );
+}
+
+/** The vantages at which the pool has a health monitor. The first one also looks up the members. */
+export function monitorVantagesOf({
+  health,
+  discovery,
+}: Pick<Pool, 'health' | 'discovery'>): readonly string[] {
+  if (health !== undefined) return vantagesOf(health);
+  return discovery === undefined ? [] : [VANTAGE_DEFAULT];
+}

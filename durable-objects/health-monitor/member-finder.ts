@@ -1,0 +1,118 @@
+// A health monitor's part in service discovery: it repeats the pool's lookup, and reports to the Directory what has
+// changed. Its state is stored, so hibernation and restarts lose nothing.
+import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
+import { jsonEquals } from '../../core/config/schema/json.ts';
+import {
+  afterFailure,
+  afterSuccess,
+  type Findings,
+  type Found,
+  type LookupState,
+  NO_LOOKUP_YET,
+} from '../../core/discovery/lookup-state.ts';
+import type { LookupStatus } from '../interfaces/health-monitor.ts';
+
+export interface StoredLookup {
+  readonly discovery: Discovery;
+  readonly state: LookupState;
+  readonly isReported: boolean;
+}
+
+export interface MemberFinderParts {
+  readonly stored: StoredLookup | null;
+  write(stored: StoredLookup | null): void;
+  lookUp(discovery: Discovery): Promise<Found>;
+  report(discovery: Discovery, findings: Findings): Promise<void>;
+  now(): number;
+}
+
+export class MemberFinder {
+  readonly #parts: MemberFinderParts;
+  #current: StoredLookup | null;
+  /** The settings whose lookup is under way. */
+  #running: Discovery | null = null;
+
+  constructor(parts: MemberFinderParts) {
+    this.#parts = parts;
+    this.#current = parts.stored;
+  }
+
+  /** Undefined ends the lookups. The same settings are reported again, since the Directory may have lost the list. */
+  configure(discovery: Discovery | undefined): void {
+    const known = this.#current;
+    if (discovery === undefined) {
+      if (known !== null) this.#save(null);
+    } else if (known !== null && jsonEquals(known.discovery, discovery))
+      this.#save({ ...known, isReported: false });
+    else this.#save({ discovery, state: NO_LOOKUP_YET, isReported: true });
+  }
+
+  /** When the next lookup is due, epoch ms; null if there are none. */
+  nextAt(): number | null {
+    if (this.#current === null) return null;
+    const { discovery, state } = this.#current;
+    const nowMs = this.#parts.now();
+    // The clock may have been set back.
+    return state.nextAt > nowMs + discovery.intervalMs ? nowMs : Math.max(state.nextAt, nowMs);
+  }
+
+  hasUnreported(): boolean {
+    return this.#current?.isReported === false && this.#current.state.findings !== null;
+  }
+
+  status(): LookupStatus {
+    const { lastSuccessAt, emptySince, findings } = this.#current?.state ?? NO_LOOKUP_YET;
+    return {
+      lastSuccessAt,
+      emptySince,
+      lastError: findings?.error ?? null,
+      skipped: findings?.skipped ?? [],
+    };
+  }
+
+  /** Makes the lookup if it is due. `nextAt` has moved on before this returns its promise. */
+  async lookUpIfDue(): Promise<void> {
+    const { now, lookUp } = this.#parts;
+    if (this.#current === null || (this.nextAt() ?? 0) > now()) return;
+    const { discovery, state } = this.#current;
+    this.#current = { ...this.#current, state: { ...state, nextAt: now() + discovery.intervalMs } };
+    if (this.#running === discovery) return;
+    this.#running = discovery;
+    const result = await lookUp(discovery).catch((error) =>
+      error instanceof Error ? error.message : String(error),
+    );
+    if (this.#running === discovery) this.#running = null;
+    const before = this.#current;
+    if (before?.discovery !== discovery) return;
+    const after =
+      typeof result === 'string'
+        ? afterFailure(before.state, result)
+        : afterSuccess(before.state, result, now());
+    this.#save({
+      discovery,
+      state: after,
+      isReported: before.isReported && after.findings === before.state.findings,
+    });
+  }
+
+  /** Reports the findings unless the Directory has them. Rejects if that fails. */
+  async report(): Promise<void> {
+    const sent = this.#current;
+    if (sent === null || sent.isReported || sent.state.findings === null) return;
+    // Set first, so that whatever resets it during the call causes another report.
+    this.#current = { ...sent, isReported: true };
+    try {
+      await this.#parts.report(sent.discovery, sent.state.findings);
+    } catch (error) {
+      this.#current &&= { ...this.#current, isReported: false };
+      throw error;
+    } finally {
+      this.#save(this.#current);
+    }
+  }
+
+  #save(stored: StoredLookup | null): void {
+    this.#current = stored;
+    this.#parts.write(stored);
+  }
+}

@@ -1,0 +1,179 @@
+// Service discovery in the Directory and the health monitor. The name server is a scripted one behind DNS over HTTPS,
+// so no query leaves the test.
+import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { MonitorOutbox } from '../../durable-objects/directory/monitor-outbox.ts';
+import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
+import { eventually } from '../support/eventually.ts';
+import {
+  breakMethod,
+  directoryOf,
+  directoryStub,
+  eventsOf,
+  freshDirectory,
+  KNOWS_NOTHING,
+  monitorOf,
+  monitorStub,
+  replace,
+  versionAfter,
+} from './stubs.ts';
+
+const RESOLVER = 'https://dns.test/account/dns-query';
+const discovery = { type: 'dns', name: 'app.test', port: 81, resolvers: [RESOLVER], intervalMs: 1_000 };
+const directory = () => directoryOf('directory');
+
+/** The last bytes of the addresses in 10.0.0.0/24, or the status of a failure. */
+let served: number[] | number = [];
+let probe = async () => new Response();
+
+/** RFC 8484 §4.1 and RFC 1035 §4.1. */
+async function respond(request: Request): Promise<Response> {
+  if (request.url !== RESOLVER) return probe();
+  if (typeof served === 'number') return new Response(null, { status: served });
+  if (request.headers.get('content-type') !== 'application/dns-message')
+    return new Response(null, { status: 415 });
+  const query = new Uint8Array(await request.arrayBuffer());
+  const records = served.flatMap((last) => [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, 10, 0, 0, last]);
+  return new Response(
+    Uint8Array.of(0, 0, 0x81, 0x80, 0, 1, 0, served.length, 0, 0, 0, 0, ...query.subarray(12), ...records),
+  );
+}
+
+async function configure(pool: string, more: object = {}): Promise<void> {
+  vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) =>
+    respond(new Request(url, init as RequestInit)),
+  );
+  served = [1];
+  await versionAfter(replace(directory(), { pools: { [pool]: { discovery, ...more } } }));
+  await untilMembers(pool, 1);
+}
+
+const idsIn = (config: Config | null, pool: string) => config?.pools[pool]?.backends.map(({ id }) => id);
+const untilMembers = (pool: string, ...lasts: number[]) =>
+  eventually(async () =>
+    expect(idsIn((await directory().snapshot(KNOWS_NOTHING)).config, pool)).toEqual(
+      lasts.map((last) => `10.0.0.${last}-81`),
+    ),
+  );
+
+afterEach(async () => {
+  await replace(directory(), {});
+  vi.restoreAllMocks();
+});
+
+describe('the Directory', () => {
+  it('sends changed members in the configuration to an edge of an earlier release, and by themselves to others', async () => {
+    await configure('mixed');
+    const { version, healthEpoch } = await directory().snapshot(KNOWS_NOTHING);
+    const edge = { version, healthEpoch, mapEpoch: 0 };
+    expect((await directory().snapshot(edge)).config).toBeNull();
+    served = [2];
+    await untilMembers('mixed', 2);
+    expect(idsIn((await directory().snapshot(edge)).config, 'mixed')).toEqual(['10.0.0.2-81']);
+    expect(await directory().snapshot({ ...edge, appendsMembers: true })).toMatchObject({
+      version,
+      config: null,
+      members: { mixed: [{ id: '10.0.0.2-81' }] },
+    });
+
+    await replace(directory(), { pools: { mixed: {} } });
+    expect(await directory().snapshot(KNOWS_NOTHING)).not.toHaveProperty('members');
+  });
+
+  it('is told again after it has lost the list, even while lookups fail', async () => {
+    await configure('lost');
+    served = 500;
+    await eventually(async () =>
+      expect((await monitorOf('lost').lookupStatus()).lastError).toMatch(/ dns\.test: status 500$/),
+    );
+    await runInDurableObject(directoryStub('directory'), (_, { storage: { sql } }) => {
+      const tables = sql
+        .exec<{ name: string }>("SELECT name FROM sqlite_master WHERE type = 'table'")
+        .toArray();
+      for (const { name } of tables) if (!/^(_cf|sqlite)_/.test(name)) sql.exec(`DELETE FROM "${name}"`);
+    });
+    await evictDurableObject(directoryStub('directory'));
+    await untilMembers('lost', 1);
+
+    await replace(directory(), {});
+    await eventually(async () =>
+      expect(await eventsOf('discovery-recovered')).toMatchObject([{ subject: 'lost' }]),
+    );
+  });
+
+  it('ignores a report from another monitor, or for other settings', async () => {
+    await configure('stale');
+    const settings = (await directory().snapshot(KNOWS_NOTHING)).config?.pools.stale?.discovery;
+    if (!settings) throw new Error('The pool has no discovery');
+    const report = async (vantage: string, intervalMs: number) => {
+      await directory().reportMembers(
+        'stale',
+        vantage,
+        { ...settings, intervalMs },
+        { members: [], skipped: [], error: null },
+      );
+      return (await directory().snapshot(KNOWS_NOTHING)).members?.stale?.length;
+    };
+    expect([
+      await report('weur', 1_000),
+      await report('default', 2_000),
+      await report('default', 1_000),
+    ]).toEqual([1, 1, 0]);
+  });
+
+  it('notifies a monitor again if the members change during its notification', async () => {
+    const { name, directory } = freshDirectory();
+    await directory.current();
+    const sent = await runInDurableObject(directoryStub(name), async (_, { storage }) => {
+      const withBackends = (backends: object[]) =>
+        ({ pools: { web: { discovery, backends } } }) as unknown as Config;
+      let config = withBackends([]);
+      const counts: (number | undefined)[] = [];
+      const configure: HealthMonitorRpc['configure'] = async (_pool, _vantage, _version, definition) => {
+        counts.push(definition?.backends.length);
+        config = withBackends([{ id: 'a' }]);
+      };
+      const outbox = new MonitorOutbox(storage.sql, () => ({ configure }) as HealthMonitorRpc);
+      outbox.addAll(config, 1);
+      await outbox.deliver(() => ({ version: 1, config }));
+      return counts;
+    });
+    expect(sent).toEqual([0, 1]);
+  });
+});
+
+describe('the health monitor', () => {
+  it('goes on after it was evicted, and repeats a report that failed', async () => {
+    await configure('evicted');
+    await evictDurableObject(monitorStub('evicted'));
+    const { failing, restore } = await breakMethod(directoryStub('directory'), 'reportMembers');
+    served = [1, 2];
+    await eventually(() => expect(failing).toHaveBeenCalled());
+    restore();
+    await untilMembers('evicted', 1, 2);
+  });
+
+  it('makes lookups while a probe hangs', async () => {
+    let state = 'before';
+    probe = async () => {
+      if (state === 'before') state = 'hanging';
+      await eventually(() => expect(state).toBe('released'));
+      return new Response();
+    };
+    // With a name the probe uses `fetch`.
+    const backends = [{ id: 'slow', url: 'http://slow.test' }];
+    vi.spyOn(globalThis, 'fetch').mockImplementation((url, init) =>
+      respond(new Request(url, init as RequestInit)),
+    );
+    served = 500;
+    await replace(directory(), {
+      pools: { slow: { discovery, backends, health: { path: '/', intervalMs: 60_000, timeoutMs: 60_000 } } },
+    });
+    await eventually(() => expect(state).toBe('hanging'));
+    served = 502;
+    await eventually(async () => expect((await monitorOf('slow').lookupStatus()).lastError).toContain('502'));
+    expect((await monitorOf('slow').status()).slow?.lastProbeAt).toBeNull();
+    state = 'released';
+  });
+});
