@@ -10,6 +10,7 @@ import { discard } from '../../../runtime/discard.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { fetchOrigin, type OriginOutcome } from '../attempts/fetch-origin.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
+import { isBodyComplete } from '../origin/first-bytes.ts';
 import { fieldsOf } from '../request/headers.ts';
 import { RequestContext } from '../request/request-context.ts';
 
@@ -60,6 +61,14 @@ function plainRouteOf(route: Route): Route {
   return plain;
 }
 
+/** Ends the attempt. A body that is still arriving is read in the background, so that its connection can be reused. */
+export function skipAuthBody({ executionCtx }: RequestContext, result: OriginResult): void {
+  if (isBodyComplete(result.response, result.first)) result.done();
+  else executionCtx.waitUntil(readAuthBody(result));
+}
+
+const READ_BYTES = 4_096;
+
 /**
  * Reads up to `DENIAL_BYTES_MAX` and ends the attempt. Returns null if there is no body that a client could use: the
  * status decides, so a body that breaks off or stalls is only left out. Never rejects.
@@ -94,5 +103,3 @@ export async function readAuthBody({
   const isEncoded = (fieldValue(response.fields, 'content-encoding') ?? 'identity') !== 'identity';
   return end !== 'read' || isEncoded ? null : concat(pieces).subarray(0, DENIAL_BYTES_MAX);
 }
-
-const READ_BYTES = 4_096;

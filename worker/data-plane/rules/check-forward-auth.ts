@@ -12,7 +12,7 @@ import {
 } from '../../../core/site-rules/forward-auth.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Admission, RequestContext } from '../request/request-context.ts';
-import { askAuthService, readAuthBody } from './ask-auth-service.ts';
+import { askAuthService, readAuthBody, skipAuthBody } from './ask-auth-service.ts';
 
 /** Returns null if the request passes. */
 export async function checkForwardAuth(ctx: RequestContext, route: Route): Promise<EdgeError | null> {
@@ -29,13 +29,11 @@ export async function checkForwardAuth(ctx: RequestContext, route: Route): Promi
     const { status } = outcome.response;
     fields = outcome.response.fields;
     const verdict = verdictOf(status);
-    const reading = readAuthBody(outcome);
     if (verdict === 'deny') {
-      const relayed = { fields: denialFields(fields), body: await reading };
+      const relayed = { fields: denialFields(fields), body: await readAuthBody(outcome) };
       return { code: 'auth-denied', status, detail: `The auth service responded with ${status}`, relayed };
     }
-    // Reading the body to its end lets the connection be reused.
-    ctx.executionCtx.waitUntil(reading);
+    skipAuthBody(ctx, outcome);
     if (verdict === 'unavailable') return unavailable(`${pool}/${outcome.backend.id}: status ${status}`);
   }
   const copied = copiedIdentity(copyHeaders, fields);
