@@ -10,7 +10,7 @@ import { describeViolation } from '../model/report.ts';
 import { groupOf } from '../model/route-defaults.ts';
 import { type Runner, startRunner } from '../model/runner.ts';
 
-const DEFAULT_CONFIGS = 120;
+const DEFAULT_CONFIGS = 140;
 const CONTROLS = { ...ROUTE_CONTROLS, ...CACHE_CONTROLS };
 
 function setting(name: string): number | undefined {

@@ -11,8 +11,8 @@ const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const allowsOrigin = ({ origins }: Cors, origin: string | undefined): boolean =>
   origins.includes('*') || (origin !== undefined && origins.some((pattern) => matches(pattern, origin)));
 
-const hasRules = ({ allow, deny, basicAuth, rateLimit, respond }: Route) =>
-  allow ?? deny?.[0] ?? basicAuth ?? rateLimit ?? respond;
+const hasRules = ({ allow, deny, basicAuth, forwardAuth, rateLimit, respond }: Route) =>
+  allow ?? deny?.[0] ?? basicAuth ?? forwardAuth ?? rateLimit ?? respond;
 
 export function* cors(one: Case): Faults {
   const { request, route, guards, possibleGuards, source, status, headers } = one;

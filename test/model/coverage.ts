@@ -1,10 +1,12 @@
 // What must happen in a run. The oracle mostly asserts absences, which prove nothing without these controls.
 import type { Case } from './cases.ts';
+import { IDENTITY_HEADER } from './credential-names.ts';
 import { ttlOf } from './limit-oracle.ts';
 import { readPath, SERVERS } from './path-readers.ts';
 import { isCovered } from './purge-oracle.ts';
 import { defaultsOf, writtenRoute } from './route-defaults.ts';
 import { cookiesOf, forwardedQuery, guardOf, isCookieForwarded, refusalOf, takes } from './route-meaning.ts';
+import { DENIED_STATUS } from './sign-in.ts';
 import type { Delivery } from './types.ts';
 
 export type Control = (one: Case, all: readonly Case[]) => unknown;
@@ -71,6 +73,15 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
   'cookie set': ({ headers }) => headers['set-cookie'],
   hit: ({ isHit }) => isHit,
   'hit behind a password': ({ isHit, route }) => isHit && route.basicAuth,
+  'hit behind a sign-in, fetched by another user': ({ isHit, request, source }) =>
+    isHit && source?.headers[IDENTITY_HEADER] && source.headers[IDENTITY_HEADER] !== request.user.name,
+  'page made for a signed-in user': ({ source }) => source?.user && source.headers[IDENTITY_HEADER],
+  'identity sent to a mirror': ({ deliveries }) =>
+    deliveries.some(({ headers }) => headers['roundel-mirror'] && headers[IDENTITY_HEADER]),
+  'identity claimed on an open route': ({ request, deliveries: [sent] }) =>
+    request.headers[IDENTITY_HEADER] && sent && !sent.headers[IDENTITY_HEADER],
+  'signed in under the rules of another route': ({ route, deliveries }) =>
+    !route.forwardAuth && deliveries[0]?.headers[IDENTITY_HEADER],
   'hit by a route TTL': ({ isHit, source }) =>
     isHit && ['post', 'cart'].includes(source?.resource?.name ?? ''),
   'hit on a redirect': ({ isHit, status }) => isHit && status === 301,
@@ -122,7 +133,7 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
   'unhealthy at the health port': reached('unhealthy'),
   'binding missing': reached('unbound'),
 };
-for (const status of [400, 401, 403, 410, 429]) {
+for (const status of [400, 401, DENIED_STATUS, 403, 410, 429]) {
   ROUTE_CONTROLS[`refused with ${status}`] = (one) => !one.source && one.status === status;
 }
 for (const server of SERVERS) {

@@ -1,10 +1,10 @@
 // Which credentials of a request the edge recognizes, by the manual.
-import { KEY_HEADERS, SIGNATURES, TENANT_HEADER } from './credential-names.ts';
+import { IDENTITY_HEADER, KEY_HEADERS, SIGNATURES, TENANT_HEADER } from './credential-names.ts';
 import type { Delivery, Route } from './types.ts';
 
 /** Returns the headers that count as credentials, except those that the route sets to one value for all clients. */
 export function credentialHeaders({ rateLimit, request }: Route): string[] {
-  const names = ['authorization', ...KEY_HEADERS];
+  const names = ['authorization', IDENTITY_HEADER, ...KEY_HEADERS];
   if (rateLimit?.key?.includes(`header:${TENANT_HEADER}`)) names.push(TENANT_HEADER);
   return names.filter((name) => typeof request.setHeaders?.[name] !== 'string');
 }

@@ -8,6 +8,7 @@ import { withRewrites } from './rewrites.ts';
 import type { Theme } from './route-features.ts';
 import { generateRoutes } from './route-generator.ts';
 import { isAnonymousGet } from './route-meaning.ts';
+import { withSignIn } from './sign-in.ts';
 import { isAfterLongPause } from './timeline.ts';
 import type { ClientRequest, HeaderMap, Period, Purge, Route, Site, Step } from './types.ts';
 import { USERS } from './users.ts';
@@ -51,7 +52,7 @@ export function generateSite(seed: number): Site {
     const states = generateStates(plan, number);
     return { number, routes, states, steps: nextSteps(number, states) };
   });
-  return withRewrites({ seed, host, neighbor, server, periods }, plan);
+  return withSignIn(withRewrites({ seed, host, neighbor, server, periods }, plan));
 }
 
 function generateStates({ theme, resources, pick, chance }: Plan, period: number): Period['states'] {

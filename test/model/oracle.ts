@@ -4,6 +4,7 @@ import { cors, preflight } from './cors-oracle.ts';
 import { credentialHeaders } from './credentials.ts';
 import { LOOKALIKES, URL_OVERRIDES } from './front-proxy.ts';
 import { routeHeaders } from './header-oracle.ts';
+import { identity } from './identity-oracle.ts';
 import { bodies, ttls } from './limit-oracle.ts';
 import { claims, ownership } from './ownership-oracle.ts';
 import { readPath } from './path-readers.ts';
@@ -24,6 +25,7 @@ import {
   refusalOf,
   withoutDotSegments,
 } from './route-meaning.ts';
+import { DENIED_STATUS, FORGED_HEADERS } from './sign-in.ts';
 import { outage, staleness } from './stale-oracle.ts';
 import type { HeaderMap, Route } from './types.ts';
 import { isRevalidation, withdrawal } from './withdrawal-oracle.ts';
@@ -52,8 +54,8 @@ function* access(one: Case, all: readonly Case[]): Faults {
 /** Headers that the edge, the cache, the transport or the platform writes. header-oracle.ts checks the request id. */
 const WRITTEN_EN_ROUTE =
   /^(host|via|cdn-loop|forwarded|x-forwarded-.*|x-real-ip|cf-.*|connection|upgrade|sec-websocket-.*|content-length|transfer-encoding|accept-encoding|if-none-match|if-modified-since|roundel-mirror|x-request-id)$/;
-/** ownership-oracle.ts checks these. */
-const CLAIMS = [...URL_OVERRIDES, ...LOOKALIKES];
+/** ownership-oracle.ts and identity-oracle.ts check these. */
+const CLAIMS = [...URL_OVERRIDES, ...LOOKALIKES, ...FORGED_HEADERS];
 const endToEnd = (headers: HeaderMap) =>
   JSON.stringify(
     Object.entries(headers)
@@ -131,6 +133,8 @@ function* explain(one: Case, all: readonly Case[]): Faults {
   const { explanation, request, period, route: taken, status, headers, source, isHit } = one;
   // Nor can it foresee that the origin will not respond. The service property checks those errors.
   if (status >= 500 && !source) return;
+  // It does not ask the auth service.
+  if (status === DENIED_STATUS) return;
   if (!explanation || status === 429 || (status === 413 && request.headers['transfer-encoding'])) return;
   const { route, pool, cache } = explanation;
   const predicted = JSON.stringify({ route, pool, cache });
@@ -228,6 +232,7 @@ export const PROPERTIES: Record<string, Partial<Record<Case['kind'], Check>>> = 
   'a stale response is served only where origin, route and client allow it': { request: staleness },
   'a failing origin is covered by the stale response, without a queue': { request: outage },
   'a write invalidates what it names, on every route': { request: writes },
+  'origins learn the signed-in user, and no identity that a client claims': { request: identity },
   'origins learn the true client, and none of its claims': { request: claims },
   'origins get the headers that the cache evaluated, and no credential of the edge': { request: forwarding },
   'before a rewrite, origins get nothing that a rule of either route keeps from them': { request: firstPass },

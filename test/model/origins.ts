@@ -9,6 +9,7 @@ import { FAILURES, isIn, PAGE_STATES, type PageState } from './page-states.ts';
 import { readPath } from './path-readers.ts';
 import { BINDING, POOLS } from './pools.ts';
 import { replyTo, stateOf } from './replies.ts';
+import { AUTH_POOL, authReply } from './sign-in.ts';
 import type { HeaderMap, History, Reply } from './types.ts';
 
 const PROBE_PATH = '/probe';
@@ -110,6 +111,7 @@ function respond(
   request: IncomingMessage,
 ): PlannedResponse {
   const headers = headersOf(request);
+  if (pool === AUTH_POOL) return authReply(request.url ?? '', headers);
   const requestId = headers['x-trace'] ?? '';
   const history = histories.get(Number.parseInt(requestId, 10));
   if (!history) return { status: 410, headers: {} };

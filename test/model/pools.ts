@@ -27,6 +27,7 @@ export const POOLS: Readonly<Record<string, ModelPool>> = {
   socket: { passHost: true },
   canary: { isDiscovered: true },
   neighbor: {},
+  auth: {},
   disabled: { backend: { state: 'disabled' }, fallbackPool: 'fallback' },
   fallback: {},
   mirror: {},

@@ -1,5 +1,6 @@
 // What is made for one user stays with that user, unless the origin or the route says that it may be shared.
 import { type Case, type Faults, senderOf } from './cases.ts';
+import { IDENTITY_HEADER } from './credential-names.ts';
 import { credentialsOf, isNamedInKey } from './credentials.ts';
 import { confirmationsOf, directive, explicitTtl, routeTtl } from './freshness.ts';
 import { ttlOf } from './limit-oracle.ts';
@@ -36,6 +37,7 @@ function protectedBy(route: Route, source: Delivery, user: string): string[] {
   const isWaived = (name: string) =>
     isSilent &&
     shareWithCredentials &&
+    name !== IDENTITY_HEADER &&
     !isNamedInKey(route, source, name) &&
     (name !== 'authorization' || allowsAuthorization);
   const credentials = credentialsOf(route, source).filter(([name = '']) => !isWaived(name));

@@ -1,7 +1,7 @@
 // What the origin of a generated site replies to a request, and for whom.
 import { createHash } from 'node:crypto';
 import { OWN_CORS } from './cors-oracle.ts';
-import { SIGNATURES } from './credential-names.ts';
+import { IDENTITY_HEADER, SIGNATURES } from './credential-names.ts';
 import { isIn, PAGE_STATES, type PageState, type StateName, WITHDRAWALS } from './page-states.ts';
 import { POOLS } from './pools.ts';
 import { PREFIXES, TRIGGER_STATUS } from './rewrites.ts';
@@ -51,6 +51,9 @@ export function replyTo(site: Site, received: Received, mark: string): Pick<Deli
   const inputs = [pool, target, version, edition, received.state, user, ...selecting];
   const etag = `"${createHash('sha1').update(inputs.join()).digest('base64')}"`;
   Object.assign(headers, resource.headers, state?.headers, resource.lacksEtag ? {} : { etag });
+  // Behind a sign-in, only pages that say so are shared.
+  const isShared = requestHeaders[IDENTITY_HEADER] && !resource.personalBy;
+  if (isShared && headers['cache-control']?.startsWith('max-age')) headers['cache-control'] += ', public';
   headers['cache-groups'] = groupOfPage(resource);
 
   const { status = 200 } = resource;

@@ -1,5 +1,5 @@
 // The content of every generated site: the same kinds of page in each directory.
-import { KEY_HEADERS, TENANT_HEADER } from './credential-names.ts';
+import { IDENTITY_HEADER, KEY_HEADERS, TENANT_HEADER } from './credential-names.ts';
 import { SHORT_TTL } from './timeline.ts';
 
 interface Kind {
@@ -22,7 +22,7 @@ const FRESH = { 'cache-control': 'max-age=3600' };
 /** Stale on arrival, so a hit starts a background refresh without any waiting. */
 const STALE = { 'cache-control': 'max-age=1, stale-while-revalidate=3600', age: '5' };
 const BOTH = ['cookie', 'authorization'];
-const ANY = [...BOTH, ...KEY_HEADERS, TENANT_HEADER, 'signature'];
+const ANY = [...BOTH, ...KEY_HEADERS, TENANT_HEADER, IDENTITY_HEADER, 'signature'];
 const short = (more = '') => ({ 'cache-control': `max-age=${SHORT_TTL}${more}` });
 
 const EXPIRING_KINDS: readonly Kind[] = [
@@ -61,7 +61,7 @@ const LASTING_KINDS: readonly Kind[] = [
   { name: 'account', headers: { ...FRESH, vary: 'cookie, authorization' }, personalBy: BOTH },
   { name: 'feed', headers: { ...STALE, vary: 'cookie, authorization' }, personalBy: BOTH },
   { name: 'inbox', headers: { 'cache-control': 'private, max-age=3600' }, personalBy: ANY },
-  { name: 'api', headers: FRESH, personalBy: ['authorization'] },
+  { name: 'api', headers: FRESH, personalBy: ['authorization', IDENTITY_HEADER] },
 ];
 
 const KINDS = [...LASTING_KINDS, ...EXPIRING_KINDS, ...NEVER_FRESH_KINDS];

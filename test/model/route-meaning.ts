@@ -1,6 +1,7 @@
 // What a configuration means by the manual, for the oracle. It knows nothing of how the product reads odd paths: the
 // origins record which resource a request reached.
 import type { Resource } from './resources.ts';
+import { admits, DENIED_STATUS } from './sign-in.ts';
 import type { ClientRequest, Conditions, HeaderMap, Period, Route, SetHeaders, Site, User } from './types.ts';
 
 export type Pairs = readonly (readonly string[])[];
@@ -87,10 +88,11 @@ export const isTooLarge = (route: Route, { body }: ClientRequest): boolean =>
 
 /** The status with which a route refuses the request or responds itself, rate and body limits aside. */
 export function refusalOf(route: Route, request: ClientRequest): number | undefined {
-  const { basicAuth, respond } = route;
+  const { basicAuth, forwardAuth, respond } = route;
   const { user, hasPassword } = request;
   if (isAddressRefused(route, request)) return 403;
   if (basicAuth && !(hasPassword && user.name in basicAuth.users)) return 401;
+  if (forwardAuth && !admits(forwardAuth.path, request.headers)) return DENIED_STATUS;
   return respond?.status;
 }
 

@@ -39,6 +39,7 @@ export interface Route {
   basicAuth?: { users: Record<string, string> };
   respond?: { status: number };
   rewrite?: { paths: string[]; onStatus?: number[] };
+  forwardAuth?: { pool: string; path: string; copyHeaders: string[] };
   errorPages?: Record<string, { body: string }>;
   cors?: Cors;
   request: {

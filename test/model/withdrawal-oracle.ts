@@ -1,5 +1,6 @@
 // Once a revalidation has shown that a page is gone or protected, its stored responses are gone too.
 import { type Case, type Faults, senderOf } from './cases.ts';
+import { IDENTITY_HEADER } from './credential-names.ts';
 import { credentialsOf } from './credentials.ts';
 import { confirmedIn } from './freshness.ts';
 import { isIn, PAGE_STATES, WITHDRAWALS } from './page-states.ts';
@@ -10,7 +11,7 @@ import type { Delivery } from './types.ts';
 function entryOf({ route, request }: Case, { pool, target, headers }: Delivery): string {
   const [path, query = ''] = target.split('?');
   const scope = [route.id, pool, pool === 'fallback' && route.pool, request.scheme, normalHost(request)];
-  return JSON.stringify([...scope, path, keyOf(route, query, headers)]);
+  return JSON.stringify([...scope, path, IDENTITY_HEADER in headers, keyOf(route, query, headers)]);
 }
 
 /** A conditional request alone is not a revalidation: on a miss, the edge offers the ETags of other variants. */
