@@ -77,6 +77,7 @@ beforeAll(async () => {
   });
   const asking = (id: string) => route(id, { forwardAuth: { ...forwardAuth, pool: id } });
   product = await startProduct({
+    env: { ROUNDEL_ACCESS_LOG: 'all' },
     config: {
       pools: {
         app: pool(app.url),
@@ -88,6 +89,7 @@ beforeAll(async () => {
         dead: pool(await closedUrl(), patient),
         empty: { backends: [] },
       },
+      accessLog: { headers: ['X-Who', 'X-Act'] },
       routeDefaults: { pool: 'app' },
       routes: [
         route('app'),
@@ -313,6 +315,12 @@ describe("a client's own identity headers", () => {
   it('match no route and reach no origin of an open route', async () => {
     expect((await send('/forged', undefined, { headers: forged })).status).toBe(200);
     expect(fetchesOf('/forged').map(identityIn)).toEqual([[]]);
+  });
+
+  it('do not appear in the access log', async () => {
+    await send('/logged', undefined, { headers: { 'x-who': 'root', 'x-act': 'control' } });
+    const line = await waitUntil(() => product.log.find((one) => one.includes('/logged')));
+    expect([line.includes('control'), line.includes('root')]).toEqual([true, false]);
   });
 
   it('do not include Authorization, which is replaced after the service has seen it', async () => {

@@ -1,6 +1,7 @@
 // Writes a completed request to the access log.
 import type { Fields } from '../../core/http/fields.ts';
 import type { Target } from '../../core/http/url/target.ts';
+import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
 import { splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { directClientIp } from './request/client-address.ts';
@@ -27,7 +28,8 @@ export interface EndedRequest {
 /** Costs almost nothing if nothing is logged. */
 export function logRequest(ended: EndedRequest, response: Response, endedAt: number): void {
   const { request, url, edge, executionCtx, startedAt, received, state } = ended;
-  const settings = edge.snapshots.peek()?.config.accessLog;
+  const config = edge.snapshots.peek()?.config;
+  const settings = config?.accessLog;
   if (!edge.accessLog.wants(settings, state.route, response.status, endedAt)) return;
   const length = response.headers.get('content-length');
   const bytes = response.body === null ? 0 : length === null ? null : Number(length);
@@ -47,7 +49,8 @@ export function logRequest(ended: EndedRequest, response: Response, endedAt: num
       backend: state.backend,
       attempts: state.attempts,
       cache: state.cache,
-      fields: received,
+      // A client must not appear in the log as another user.
+      fields: config ? withoutIdentityHeaders(config, received) : received,
     },
     settings,
     executionCtx,
