@@ -49,6 +49,7 @@ async function servePage(request: IncomingMessage, response: ServerResponse): Pr
   const headers = Object.fromEntries(new URL(request.url ?? '', 'http://any').searchParams);
   const body = await text(request);
   await gate;
+  if (request.url?.endsWith('/missing')) return void response.writeHead(404).end('missing');
   const isSame = headers.etag !== undefined && request.headers['if-none-match'] === headers.etag;
   const page = `for ${request.headers['x-who']}${body}`;
   response.writeHead(isSame ? 304 : 200, headers).end(isSame ? undefined : page);
@@ -115,6 +116,16 @@ beforeAll(async () => {
         route('ruled', {
           basicAuth: { users: { team: hashOf('secret') } },
           cors: { origins: ['https://app.test'] },
+        }),
+        route('into-open', { rewrite: { paths: ['/shared/{path.1}'] } }),
+        route('into-app', { forwardAuth: undefined, rewrite: { paths: ['/app/{path.1}'] } }),
+        route('into-odd', { forwardAuth: undefined, rewrite: { paths: ['/APP/{path.1}'] } }),
+        route('both', { rewrite: { paths: ['/roles/{path.1}'] } }),
+        route('spa', { rewrite: { onStatus: [401, 404, 503], paths: ['/shared/index'] } }),
+        route('to-app', { forwardAuth: undefined, rewrite: { onStatus: [404], paths: ['/app/index'] } }),
+        route('to-page', {
+          forwardAuth: undefined,
+          rewrite: { onStatus: [404], paths: ['/app/index'], keepStatus: true },
         }),
         { id: 'claimed', match: { headers: { 'X-Role': 'staff' } }, respond: { status: 418 } },
         { id: 'open', cache },
@@ -395,5 +406,47 @@ describe('the cache', () => {
       (await send(path, 'eve', { headers: { 'x-role': 'staff' } })).headers['cache-status'],
     ).not.toContain('; hit');
     expect(fetchesOf(path).at(-1)?.headers['x-role']).toBe('guest');
+  });
+});
+
+describe('through a rewrite', () => {
+  const forged = { headers: { 'x-who': 'root' } };
+
+  it.each(['/into-open/x', '/into-app/x', '/into-odd/x', '/both/x', '/spa/missing', '/to-app/missing'])(
+    'strangers are denied, and the origin learns the user (%s)',
+    async (path) => {
+      expect(await page(path, undefined, forged)).toBe('sign in');
+      expect((await send(path, 'ann', { headers: { 'x-act': 'fail' } })).status).toBe(503);
+      const { headers, body } = await send(path, 'ann', forged);
+      expect([body.toString(), headers['cache-control']]).toEqual(['for ann', 'private']);
+      expect(headers['set-cookie']).toContain('renewed=ann');
+    },
+  );
+
+  it('a protected error page is kept from strangers', async () => {
+    expect(await page('/to-page/missing', undefined, forged)).toBe('missing');
+    expect(await page('/to-page/missing', 'ann', forged)).toBe('for ann');
+  });
+
+  it('the service is asked about the path that each route protects', async () => {
+    await send('/both/asked', 'ann');
+    expect([questionsAbout('/both/asked').length, questionsAbout('/roles/asked').length]).toEqual([1, 1]);
+  });
+
+  it("a user's page on an open route reaches no other client, and an anonymous one no user", async () => {
+    const direct = controlled('/shared/own', 'max-age=600');
+    const rewritten = controlled('/into-open/own', 'max-age=600');
+    expect(await page(rewritten, 'ann')).toBe('for ann');
+    expect((await hit(direct)).body.toString()).toBe('for undefined');
+    for (const user of ['bob', 'ann']) expect(await page(rewritten, user)).toBe(`for ${user}`);
+  });
+
+  it('an asset is shared among users, but not with clients of the open route', async () => {
+    const query = controlled('', 'public, max-age=600');
+    await hit(`/into-open/asset${query}`, 'ann');
+    expect((await send(`/into-open/asset${query}`, 'bob')).headers['cache-status']).toContain('; hit');
+    const explained = () => product.api.explain({ url: `http://site.test/into-open/asset${query}` });
+    await waitUntil(async () => (await explained()).cache.decision === 'hit');
+    expect(await page(`/shared/asset${query}`)).toBe('for undefined');
   });
 });

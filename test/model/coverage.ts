@@ -82,6 +82,10 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
     request.headers[IDENTITY_HEADER] && sent && !sent.headers[IDENTITY_HEADER],
   'signed in under the rules of another route': ({ route, deliveries }) =>
     !route.forwardAuth && deliveries[0]?.headers[IDENTITY_HEADER],
+  'identity kept through a rewrite': ({ request, route, deliveries }) =>
+    request.via?.route.forwardAuth && !route.forwardAuth && deliveries[0]?.headers[IDENTITY_HEADER],
+  'denied after a rewrite': ({ request, route, status }) =>
+    request.via && route !== request.via.route && status === DENIED_STATUS,
   'hit by a route TTL': ({ isHit, source }) =>
     isHit && ['post', 'cart'].includes(source?.resource?.name ?? ''),
   'hit on a redirect': ({ isHit, status }) => isHit && status === 301,

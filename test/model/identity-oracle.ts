@@ -4,14 +4,17 @@ import { IDENTITY_HEADER } from './credential-names.ts';
 import { directive } from './freshness.ts';
 import { FORGED_HEADERS } from './sign-in.ts';
 
-export function* identity({ request, guards, possibleGuards, deliveries, source, headers }: Case): Faults {
+export function* identity(one: Case): Faults {
+  const { request, guards, possibleGuards, deliveries, firstDeliveries, source, headers } = one;
   const isSignedIn = guards.some(({ forwardAuth }) => forwardAuth);
   const maybe = possibleGuards.some(({ forwardAuth }) => forwardAuth) ? [request.user.name] : [];
   const right = isSignedIn ? [request.user.name] : [undefined, ...maybe];
-  for (const sent of deliveries) {
+  const beforeRewrite = request.via?.route.forwardAuth ? [request.user.name] : [undefined, ...maybe];
+  for (const sent of [...firstDeliveries, ...deliveries]) {
+    const users = deliveries.includes(sent) ? right : beforeRewrite;
     for (const name of FORGED_HEADERS) {
       const value = sent.headers[name];
-      if (name === IDENTITY_HEADER ? !right.includes(value) : value !== undefined)
+      if (name === IDENTITY_HEADER ? !users.includes(value) : value !== undefined)
         yield `wrong identity: ${sent.pool} got ${name}: ${value}`;
     }
   }

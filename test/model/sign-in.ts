@@ -36,7 +36,7 @@ export function withSignIn(site: Site): Site {
   const { chance, pick } = diceOf(site.seed + 2_000_000_011);
   const [first, last] = SIGN_IN_SEEDS;
   if (site.seed < first || (site.seed > last && !chance(0.25))) return site;
-  const routes: Route[] = [...site.periods.flatMap((period) => period.routes)];
+  const routes: Route[] = [...site.periods.flatMap((period) => period.routes), ...(site.rewriting ?? [])];
   const pathById = new Map(routes.map(({ id }) => [id, pick(['/members', '/members', '/staff', null])]));
   // With one such route at all times, the header is never a client's own.
   pathById.set(pick(site.periods[0]?.routes ?? []).id, '/members');
