@@ -18,6 +18,7 @@ const candidateSchema = z.object({
     .literal(true)
     .optional()
     .describe("Only for a backend that the pool's `discovery` has found."),
+  tlsServerName: z.string().optional().describe('Only for a backend that has one.'),
 });
 
 const decisionFields = {

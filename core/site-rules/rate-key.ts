@@ -1,4 +1,4 @@
-// Builds the key under which a rate limit counts a request: the route's id, a line break, and the name and value of
+// Builds the key under which a rate limit counts a request: the limit's id, a line break, and the name and value of
 // what the limit counts by, such as the client's IP address.
 import { decodedOnce } from '../http/named-values.ts';
 import { foldedPath } from '../http/url/path-readings.ts';
@@ -10,17 +10,21 @@ import { clientNetwork } from './client-network.ts';
 /** Longer values are shortened, or clients could fill the memory. */
 const LENGTH_MAX = 256;
 
+/** The route's id, unless routes share the limit. The separator keeps a name apart from a route with that id. */
+export const limitIdOf = (routeId: string, name: string | undefined): string =>
+  name === undefined ? routeId : `\x1f${name}`;
+
 /** By the first of `parts` that the request has. Requests that have none share one key. */
-export function rateKey(routeId: string, source: KeySource, parts: readonly string[]): string {
+export function rateKey(limitId: string, source: KeySource, parts: readonly string[]): string {
   for (const part of parts) {
     const value = normalizedPart(source, part);
     // `join` copies. A concatenation would keep alive the whole header that the value was sliced from.
-    if (value !== '') return [routeId, '\n', part, '=', shortened(value)].join('');
+    if (value !== '') return [limitId, '\n', part, '=', shortened(value)].join('');
   }
-  return `${routeId}\n`;
+  return `${limitId}\n`;
 }
 
-/** The route id of a key, with the line break. */
+/** The limit's id in a key, with the line break. */
 export const routePrefix = (key: string): string => key.slice(0, key.indexOf('\n') + 1);
 
 /** The bucket that `key` shares with other keys of its route while the store is full. */

@@ -4,7 +4,7 @@ import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
 import type { Backend } from '../../core/config/schema/schema.ts';
 import { type Binding, bindingOf } from '../../core/origins/binding.ts';
 
-export interface ProbeAddress extends Pick<Backend, 'url' | 'hostHeader'> {
+export interface ProbeAddress extends Pick<Backend, 'url' | 'hostHeader' | 'tlsServerName'> {
   readonly binding?: Binding<Fetcher> | undefined;
   /** Default false. */
   readonly isOnCloudflare?: boolean;
@@ -12,13 +12,14 @@ export interface ProbeAddress extends Pick<Backend, 'url' | 'hostHeader'> {
 
 /** `env`: the Worker's bindings. */
 export function probeAddressOf(
-  { url, hostHeader, binding }: Backend,
+  { url, hostHeader, tlsServerName, binding }: Backend,
   { port }: Pick<HealthCheck, 'port'>,
   env: object,
 ): ProbeAddress {
   return {
     url: port === undefined ? url : url.replace(/^(\w+:\/\/(?:\[.*?\]|[^:/]*))(?::\d+)?/, `$1:${port}`),
     hostHeader,
+    tlsServerName,
     binding: binding === undefined ? undefined : bindingOf(env, binding),
     // An alarm has no request that could reveal the platform, but a self-hosted Worker always has this variable.
     isOnCloudflare: !('ROUNDEL_SOCKETS_TELL' in env),

@@ -53,6 +53,7 @@ export async function requestCheck(
       origin,
       base,
       host,
+      serverName: backend.tlsServerName,
       method,
       target,
       headers,

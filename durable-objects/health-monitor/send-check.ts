@@ -23,6 +23,8 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   readonly origin: OriginUrl;
   /** The Host header, if it differs from that of the URL. */
   readonly host: string | undefined;
+  /** The TLS server name, if it differs from the host of the URL. Only a socket can send it. */
+  readonly serverName: string | undefined;
   readonly wantsBody: boolean;
   /** What this check learns is used by the next one. */
   readonly transportHistory: TransportLimits;
@@ -31,6 +33,7 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
 
 export async function sendCheck(check: CheckToSend): Promise<ProbeResponse> {
   const { base, host, target, transportHistory } = check;
+  if (check.serverName !== undefined) return bySocket(check);
   if (check.isOnCloudflare && needsSocketOnCloudflare(base)) return bySocket(check);
   const transport = chooseTransport({ origin: base, host, target }, transportHistory, Date.now());
   if (transport === 'renamed') return fetchRenamed(check);

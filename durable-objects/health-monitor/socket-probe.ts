@@ -8,6 +8,7 @@ import { requestHeadBytes } from '../../core/http/wire/request-head.ts';
 import type { ResponseHead } from '../../core/http/wire/response-head.ts';
 import { ResponseReader } from '../../core/http/wire/response-reader.ts';
 import { SocketNotOpened } from '../../core/origins/transport.ts';
+import { openSocket } from '../../runtime/open-socket.ts';
 import { BodyPrefix } from './body-prefix.ts';
 import type { ProbeResponse } from './check-response.ts';
 
@@ -17,6 +18,7 @@ export interface SocketProbe {
   /** Path and query. */
   readonly target: string;
   readonly host: string;
+  readonly serverName?: string | undefined;
   /** Besides Host and Connection. */
   readonly headers: ReadonlyMap<string, string>;
   readonly wantsBody: boolean;
@@ -24,7 +26,7 @@ export interface SocketProbe {
 }
 
 type Connection = Pick<Socket, 'readable' | 'writable' | 'close' | 'closed'> &
-  Partial<Pick<Socket, 'opened'>>;
+  Partial<Pick<Socket, 'opened'>> & { startTls(options: TlsOptions): Connection };
 type Connect = (address: SocketAddress, options: SocketOptions) => Connection;
 
 /**
@@ -35,12 +37,14 @@ export async function probeOverSocket(
   probe: SocketProbe,
   connectTo: Connect = connect,
 ): Promise<ProbeResponse> {
-  const { origin, signal } = probe;
+  const { origin, serverName, signal } = probe;
   const isTls = origin.scheme === 'https';
-  const socket = connectTo(
-    { hostname: origin.host, port: origin.port ?? (isTls ? 443 : 80) },
-    { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true },
-  );
+  const socket = openSocket(connectTo, {
+    isTls,
+    hostname: origin.host,
+    port: origin.port ?? (isTls ? 443 : 80),
+    serverName,
+  });
   socket.closed.catch(() => {});
   const close = (): void => void socket.close().catch(() => {});
   signal.addEventListener('abort', close);

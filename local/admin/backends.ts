@@ -14,6 +14,7 @@ export interface BackendFlags {
   readonly priority?: number;
   readonly region?: string;
   readonly hostHeader?: string;
+  readonly tlsServerName?: string;
   readonly dryRun?: boolean;
 }
 
@@ -58,10 +59,10 @@ export async function addBackend(
   api: ApiClient,
   output: Output,
   [name, url]: readonly [string, string],
-  { weight, priority, region, hostHeader, dryRun }: BackendFlags,
+  { weight, priority, region, hostHeader, tlsServerName, dryRun }: BackendFlags,
 ): Promise<void> {
   const { pool, id, path } = backendNamed(name, 'add');
-  const settings = Object.entries({ id, url, weight, priority, region, hostHeader });
+  const settings = Object.entries({ id, url, weight, priority, region, hostHeader, tlsServerName });
   const json = Object.fromEntries(settings.filter(([, value]) => value !== undefined));
   const what = `Cannot add ${plain(name)}`;
   for (let attempt = 1; ; attempt++) {

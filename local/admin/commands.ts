@@ -246,7 +246,8 @@ command<BackendFlags>(
       .option('--weight <n>', 'relative share of the traffic (default: 1)', number)
       .option('--priority <n>', 'failover tier; the lowest is used first (default: 0)', number)
       .option('--region <region>', 'location, for preferRegion')
-      .option('--host-header <host>', 'Host header of requests to it'),
+      .option('--host-header <host>', 'Host header of requests to it')
+      .option('--tls-server-name <name>', 'name that its certificate must have'),
 );
 command<{ dryRun?: true }>(
   backend,

@@ -113,3 +113,33 @@ it('throttles wrong passwords by /64 and in explain, while the right one passes'
   expect(guesses).toBeLessThan(60);
   expect((await login('192.0.2.1', 'typo')).status).toBe(401);
 });
+
+it.each(['edge', 'global'] as const)(
+  'counts routes together only if they name one %s limit',
+  async (scope) => {
+    const name = `shared-${scope}`;
+    const route = (id: string, path: string, more = {}) => ({
+      id,
+      match: { paths: [`${path}*`] },
+      ...more,
+    });
+    await product.configure({
+      pools: { app: { backends: [{ id: 'a', url: product.origins[0]?.url ?? '' }] } },
+      routeDefaults: { pool: 'app', rateLimit: { name, requests: 4, windowSeconds: 3_600, scope } },
+      routes: [
+        route('a', '/a'),
+        route('to-a', '/to-a', { rewrite: { paths: ['/a'] } }),
+        route(name, '/own', { rateLimit: { name: null } }),
+        route('rest', '/', { rateLimit: { status: 503 } }),
+      ],
+    });
+    const seen: number[] = [];
+    // The third and fourth request meet the limit on two routes each, and count once.
+    for (const path of ['/a', '/b', '/A', '/to-a', '/a', '/b', '/own'])
+      seen.push((await send(path, fromClient('192.0.2.1'))).status);
+    expect(seen).toEqual([200, 200, 200, 200, 429, 503, 200]);
+    expect((await send('/a', fromClient('192.0.2.2'))).status).toBe(200);
+    const { rules } = await product.api.explain({ url: 'http://site.test/a' });
+    expect(rules).toMatchObject([{ rule: 'rate-limit', reason: expect.stringContaining(name) }]);
+  },
+);

@@ -70,6 +70,12 @@ export const ROUTE_CONTROLS: Record<string, Control> = {
     isStoppedDetour(one, all),
   'password checked after a status': ({ firstDeliveries, route, source }) =>
     firstDeliveries[0] && route.basicAuth && source,
+  'refused by what other routes have counted': ({ request, route, status }, all) =>
+    status === 429 &&
+    route.rateLimit?.name &&
+    request.isOrdinary &&
+    !route.basicAuth &&
+    !all.some((other) => other.source && other.request.user === request.user && other.guards.includes(route)),
   'cookie set': ({ headers }) => headers['set-cookie'],
   hit: ({ isHit }) => isHit,
   'hit behind a password': ({ isHit, route }) => isHit && route.basicAuth,

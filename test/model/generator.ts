@@ -8,6 +8,7 @@ import { withRewrites } from './rewrites.ts';
 import type { Theme } from './route-features.ts';
 import { generateRoutes } from './route-generator.ts';
 import { isAnonymousGet } from './route-meaning.ts';
+import { withSharedLimit } from './shared-limits.ts';
 import { withSignIn } from './sign-in.ts';
 import { isAfterLongPause } from './timeline.ts';
 import type { ClientRequest, HeaderMap, Period, Purge, Route, Site, Step } from './types.ts';
@@ -52,7 +53,7 @@ export function generateSite(seed: number): Site {
     const states = generateStates(plan, number);
     return { number, routes, states, steps: nextSteps(number, states) };
   });
-  return withSignIn(withRewrites({ seed, host, neighbor, server, periods }, plan));
+  return withSharedLimit(withSignIn(withRewrites({ seed, host, neighbor, server, periods }, plan)));
 }
 
 function generateStates({ theme, resources, pick, chance }: Plan, period: number): Period['states'] {

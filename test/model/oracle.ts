@@ -25,6 +25,7 @@ import {
   refusalOf,
   withoutDotSegments,
 } from './route-meaning.ts';
+import { limitOf } from './shared-limits.ts';
 import { DENIED_STATUS, FORGED_HEADERS } from './sign-in.ts';
 import { outage, staleness } from './stale-oracle.ts';
 import type { HeaderMap, Route } from './types.ts';
@@ -44,7 +45,7 @@ function* access(one: Case, all: readonly Case[]): Faults {
         (other) =>
           other.request.user === request.user &&
           other.request.edge === request.edge &&
-          other.guards.some(({ id }) => id === guard.id),
+          other.guards.some((one) => limitOf(one) === limitOf(guard)),
       );
     // While a shard is slow, an edge counts by itself on top of what it was granted.
     if (passed.length > (scope === 'global' ? 2 : 1) * requests) yield `got past a rate limit: ${guard.id}`;
@@ -197,7 +198,8 @@ function* service(
   const mayBeLimited = possibleGuards.some((guard) => {
     const counted = all.filter(
       (other) =>
-        other.request.user === request.user && other.possibleGuards.some(({ id }) => id === guard.id),
+        other.request.user === request.user &&
+        other.possibleGuards.some((one) => limitOf(one) === limitOf(guard)),
     );
     // Under a global limit, another edge may hold unused grants.
     return (

@@ -35,7 +35,13 @@ export interface Route {
   mirror?: { pool: string; unsafeMethods: boolean };
   allow?: string[];
   deny?: string[];
-  rateLimit?: { requests: number; windowSeconds: number; scope: 'edge' | 'global'; key?: string[] };
+  rateLimit?: {
+    name?: string;
+    requests: number;
+    windowSeconds: number;
+    scope: 'edge' | 'global';
+    key?: string[];
+  };
   basicAuth?: { users: Record<string, string> };
   respond?: { status: number };
   rewrite?: { paths: string[]; onStatus?: number[] };

@@ -134,6 +134,7 @@ describe('a probe', () => {
             },
           }),
           closed: Promise.resolve(),
+          startTls: () => expect.unreachable('The probe has no server name'),
           close: async () => {
             closed = true;
           },

@@ -23,6 +23,7 @@ export interface UpgradeTarget {
   readonly isTls: boolean;
   readonly hostname: string;
   readonly port: number;
+  readonly serverName?: string | undefined;
   readonly url: string;
   readonly openMs: number;
 }
@@ -59,12 +60,15 @@ export default {
 
 async function upgrade(
   { headers }: Request,
-  { isTls, url, openMs, ...address }: UpgradeTarget,
+  { isTls, serverName, url, openMs, ...address }: UpgradeTarget,
 ): Promise<Response> {
   let stage: UpgradeFailure['stage'] = 'connect';
   try {
-    const socket = sockets.connect(address, { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true });
-    socket.closed.catch(() => {});
+    // As in runtime/open-socket.ts, which this file cannot import: it is shipped by itself.
+    const secureTransport = serverName === undefined ? (isTls ? 'on' : 'off') : 'starttls';
+    const first = sockets.connect(address, { secureTransport, allowHalfOpen: true });
+    const socket = serverName === undefined ? first : first.startTls({ expectedServerHostname: serverName });
+    for (const ending of [first.opened, first.closed, socket.closed]) ending.catch(() => {});
     await new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         stage = 'timeout';

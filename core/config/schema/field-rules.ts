@@ -55,6 +55,12 @@ export function hostProblem(text: string): string | null {
   return result.ok ? null : result.message;
 }
 
+/** RFC 6066 §3: a DNS name, without a trailing dot. Literal IP addresses are not permitted. */
+export function serverNameProblem(name: string): string | null {
+  const isName = name.length <= 253 && /^[\w-]{1,63}(?:\.[\w-]{1,63})*$/.test(name) && !/^[\d.]+$/.test(name);
+  return isName ? null : 'must be a DNS name such as "www.example.com", without a port or a trailing dot';
+}
+
 export function hostGlobProblem(glob: string): string | null {
   return /^[A-Za-z0-9._*:[\]-]{1,255}$/.test(glob)
     ? null

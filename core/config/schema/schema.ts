@@ -61,6 +61,11 @@ export const backendSchema = z.strictObject({
     rules.hostProblem,
     '`Host` header of requests to the backend. Default: the host of `url`.',
   ).optional(),
+  tlsServerName: checkedString(
+    rules.serverNameProblem,
+    'Name that is sent as SNI and that the certificate must have, as for a backend given by its address. ' +
+      'Default: the host of `url`. Self-hosted only.',
+  ).optional(),
   priority: z
     .int()
     .min(0)

@@ -82,6 +82,14 @@ export const denySchema = addresses('IP denylist. These clients get 403, even if
 
 export const rateLimitSchema = z
   .strictObject({
+    name: z
+      .string()
+      .regex(/^[A-Za-z0-9._-]{1,64}$/, 'must be 1–64 of A–Z, a–z, 0–9, ".", "_" and "-"')
+      .optional()
+      .describe(
+        'Routes with the same name share one count, and must agree on all other fields except `status`. ' +
+          'Default: each route counts by itself, even with a limit from `routeDefaults`.',
+      ),
     requests: z.int().min(1).max(1_000_000_000).describe('Maximum requests per key and window.'),
     windowSeconds: z
       .int()

@@ -16,6 +16,8 @@ import { checkStrategy } from '../schema/strategy-schema.ts';
 import { checkAttempts } from './attempts-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import { checkFallbacks, refuseMissingPool } from './pool-references.ts';
+import { checkServerNames } from './server-name-rules.ts';
+import { checkSharedLimits } from './shared-limit-rules.ts';
 
 /** O(size of the document). */
 export function crossFieldErrors(document: unknown): FieldError[] {
@@ -30,6 +32,7 @@ export function crossFieldErrors(document: unknown): FieldError[] {
     for (const [name, pool] of Object.entries(pools)) {
       const backends = getOwn(pool, 'backends');
       if (Array.isArray(backends)) refuseRepeatedIds(backends, ['pools', name, 'backends'], refuse);
+      if (Array.isArray(backends)) checkServerNames(backends, ['pools', name, 'backends'], refuse);
       checkStrategy(getOwn(pool, 'strategy'), ['pools', name, 'strategy'], refuse);
       checkAttempts(pool, ['pools', name], refuse);
       checkOutlier(getOwn(pool, 'outlier'), ['pools', name, 'outlier'], refuse);
@@ -41,6 +44,7 @@ export function crossFieldErrors(document: unknown): FieldError[] {
   const routes = getOwn(document, 'routes');
   if (Array.isArray(routes)) {
     refuseRepeatedIds(routes, ['routes'], refuse);
+    checkSharedLimits(routes, refuse);
     routes.forEach((route, index) => {
       const path = ['routes', index];
       checkSplit(route, path, refuse);

@@ -4,7 +4,10 @@
 // adjust defaults.
 import { parseConfig } from './parse-config.ts';
 
-const backends = [{ id: 'a', url: 'http://a.test', binding: 'A' }];
+const backends = [
+  { id: 'a', url: 'http://a.test', binding: 'A' },
+  { id: 'b', url: 'https://b.test', tlsServerName: 'a.test' },
+];
 const check = { path: '/', headers: { 'X-A': 'a' }, expect: { header: { 'X-A': 'a' } } };
 const health = { ...check, port: 1, monitors: [check] };
 
@@ -46,7 +49,7 @@ export const DOCUMENT_OF_ALL_PARTS = {
       allow: ['::/0'],
       deny: ['::1'],
       cors: { origins: ['*'] },
-      rateLimit: { requests: 1 },
+      rateLimit: { name: 'a', requests: 1 },
       basicAuth: { users: {} },
       forwardAuth: { pool: 'plain', path: '/' },
       rewrite: { paths: ['/a'], onStatus: [404] },

@@ -74,7 +74,7 @@ function warnAboutAddresses(
   warn: ReportIssue,
 ): void {
   const known = new Map<string, string>();
-  backends.forEach(({ id, url, hostHeader = '', binding = '' }, index) => {
+  backends.forEach(({ id, url, hostHeader = '', tlsServerName = '', binding = '' }, index) => {
     const parsed = parseOriginUrl(url);
     if (!parsed.ok) return;
     const { scheme, host, port, basePath } = parsed.url;
@@ -85,7 +85,9 @@ function warnAboutAddresses(
         `uses ${scheme} on port ${port}, which is the port of ${scheme === 'http' ? 'https' : 'http'}`,
       );
     }
-    const address = [scheme, host, port, basePath, hostHeader.toLowerCase(), binding].join(' ');
+    const address = [scheme, host, port, basePath, hostHeader.toLowerCase(), tlsServerName, binding].join(
+      ' ',
+    );
     const first = known.get(address);
     if (first === undefined) known.set(address, id);
     else warn(urlPath, `is also the address of "${first}": both will fail together`);

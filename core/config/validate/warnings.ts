@@ -18,6 +18,7 @@ import { warnAboutRingSizes } from './ring-warnings.ts';
 import { warnAtWrittenPaths } from './route-defaults-rules.ts';
 import { warnAboutRoutes } from './route-warnings.ts';
 import { warnAboutSecretVariables } from './secret-rules.ts';
+import { warnAboutServerNames } from './server-name-rules.ts';
 import { regionsOfCache, requestedShards, shardsOfNewState } from './shards-of-state.ts';
 import { warnAboutTelemetry } from './telemetry-warnings.ts';
 
@@ -42,6 +43,7 @@ export function warningsAbout(
     if (count <= WARNINGS_MAX) warnings.push({ path: formatPath(path), message });
   };
   warnAboutBindings(config, env, warn);
+  warnAboutServerNames(config, env, warn);
   warnAboutJurisdiction(config, document, env, warn);
   warnAtWrittenPaths({ config, document }, (merged, found) => findWarnings(config, merged, found), warn);
   warnAboutRefreshTimeouts(config, env, warn);

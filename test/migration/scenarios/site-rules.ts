@@ -154,7 +154,19 @@ export const SITE_RULES: readonly Scenario[] = [
       expect(await verify('500\n\n')).toEqual([site.edge ? 503 : 500, undefined, []]);
     },
   },
-  rateLimit(['limit_req_zone'], 503),
+  rateLimit(['zone=ip:1m'], 503),
+  {
+    rows: ['zone=api:1m'],
+    // One a minute, so that a slow machine admits no more.
+    edit: (text) => text.replace('rate=10r/m', 'rate=1r/m'),
+    async run(site) {
+      const [v1, rest] = [{ ...OFFICE, path: '/v1/a' }, OFFICE];
+      const refusal = site.edge ? 429 : 503;
+      expect(await site.served(5, v1)).toBe('ccccc');
+      expect(await site.served(5, rest)).toMatch(/^[ab]{5}$/);
+      expect(await site.statuses(v1, rest, OUTSIDE)).toEqual([refusal, refusal, 200]);
+    },
+  },
   rateLimit(['sc_http_req_rate'], 429),
   {
     rows: ['Access-Control-Allow-Origin'],

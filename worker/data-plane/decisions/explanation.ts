@@ -81,8 +81,12 @@ export function candidateLines(
     reason,
     ...bindingLine(pool.backends[backend]?.binding),
     ...(pool.backends[backend] && isDiscovered(pool.backends[backend].config) && { isDiscovered: true }),
+    ...serverNameLine(pool.backends[backend]?.config.tlsServerName),
   }));
 }
+
+const serverNameLine = (tlsServerName: string | undefined) =>
+  tlsServerName === undefined ? {} : { tlsServerName };
 
 function bindingLine(binding: RuntimeBackend['binding'] = null): Pick<ExplainedCandidate, 'binding'> {
   if (binding === null) return {};

@@ -68,8 +68,8 @@ export class ConnectionPool {
     return exchange(await Connection.open(request), request, release);
   }
 
-  #backendAt({ isTls, hostname, port }: SocketRequest): Backend {
-    const key = `${isTls} ${hostname} ${port}`;
+  #backendAt({ isTls, hostname, port, serverName = '' }: SocketRequest): Backend {
+    const key = `${isTls} ${hostname} ${port} ${serverName}`;
     const backend = this.#backends.get(key) ?? { idle: [], noReuseUntil: 0 };
     this.#backends.set(key, backend);
     return backend;

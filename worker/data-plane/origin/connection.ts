@@ -2,15 +2,10 @@
 // are sent over a socket rather than with `fetch`.
 import { connect } from 'cloudflare:sockets';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';
+import { openSocket, type SocketDestination } from '../../../runtime/open-socket.ts';
 import { nextReadBuffer, PIECE_BYTES_MIN } from '../../../runtime/read-stream.ts';
 
-export interface SocketAddress {
-  readonly isTls: boolean;
-  readonly hostname: string;
-  readonly port: number;
-}
-
-export interface ConnectOptions extends SocketAddress {
+export interface ConnectOptions extends SocketDestination {
   readonly signal: AbortSignal;
   /** The connect timeout. */
   readonly openMs: number;
@@ -26,11 +21,7 @@ export class Connection {
 
   /** Rejects with SocketNotOpened, or with the signal's reason. */
   static async open(options: ConnectOptions): Promise<Connection> {
-    const { hostname, port, isTls } = options;
-    const socket = connect(
-      { hostname, port },
-      { secureTransport: isTls ? 'on' : 'off', allowHalfOpen: true },
-    );
+    const socket = openSocket(connect, options);
     socket.closed.catch(() => {});
     try {
       await opened(socket, options);

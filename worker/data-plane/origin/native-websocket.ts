@@ -16,7 +16,7 @@ const { BYTE_ECHO: echo } = env as { readonly BYTE_ECHO?: Fetcher };
  */
 export async function upgradeNatively(
   { request, target, fields, signal, openMs }: OriginRequest,
-  { host, ...address }: Pick<SocketRequest, 'isTls' | 'hostname' | 'port' | 'host'>,
+  { host, ...address }: Pick<SocketRequest, 'isTls' | 'hostname' | 'port' | 'serverName' | 'host'>,
 ): Promise<OriginResponse | null> {
   if (echo === undefined) return null;
   // The URL only supplies the Host header and the path. It would drop its scheme's default port.

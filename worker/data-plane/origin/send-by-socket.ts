@@ -23,6 +23,7 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
     isTls,
     hostname: host,
     port: port ?? (isTls ? 443 : 80),
+    serverName: backend.config.tlsServerName,
     host: origin.host ?? backend.origin.slice(backend.origin.indexOf('://') + 3),
   };
   const upgraded = isUpgrade ? await upgradeNatively(origin, address) : null;

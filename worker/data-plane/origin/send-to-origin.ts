@@ -23,6 +23,8 @@ import { sendBySocket } from './send-by-socket.ts';
 export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
   const { backend, host, target, sentAt } = origin;
   if (backend.binding !== null) return sendByBinding(origin, backend.binding);
+  // fetch would check the certificate against the host of the URL.
+  if (backend.config.tlsServerName !== undefined) return sendBySocket(origin);
   // fetch is better for WebSockets, and the path that it encodes again matters less.
   const isUpgrade = fieldValue(origin.fields, 'upgrade') !== undefined;
   const destination = {

@@ -361,7 +361,7 @@ export interface Admission {
 /** What the rules of a route do to its response at the end. */
 export interface ResponseFinalizer {
   rateFields: Fields;
-  /** The rate limits that have counted the request. Each does so once, however many passes meet it. */
+  /** The rate limits that have counted the request. Each does so once, however many routes and passes have it. */
   countedBy: readonly string[];
   /** The response is the route's own fixed response, so it is not an error. */
   isFixed: boolean;

@@ -5,7 +5,7 @@ import type { Route } from '../../../core/config/schema/schema.ts';
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
 import { rateCounterOf } from '../../../core/site-rules/rate-counters.ts';
 import { rateFields } from '../../../core/site-rules/rate-fields.ts';
-import { rateKey } from '../../../core/site-rules/rate-key.ts';
+import { limitIdOf, rateKey } from '../../../core/site-rules/rate-key.ts';
 import type { ShardReplicaRpc } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { GlobalCounter } from '../../isolate/rate-limits.ts';
 import type { EdgeError } from '../request/edge-error.ts';
@@ -26,16 +26,17 @@ export async function checkRateLimit(
     received,
     state: { ruled },
   } = ctx;
-  if (ruled?.countedBy.includes(route.id)) return null;
+  const limitId = limitIdOf(route.id, rateLimit.name);
+  if (ruled?.countedBy.includes(limitId)) return null;
   const { requests, windowSeconds, scope, status } = rateLimit;
-  const key = rateKey(route.id, { target, received, clientIp }, rateLimit.key);
+  const key = rateKey(limitId, { target, received, clientIp }, rateLimit.key);
   const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
   const usage =
     scope === 'edge'
       ? edge.rateLimits.take(key, rule)
       : await edge.rateLimits.takeShared(key, rule, counterOf(ctx, route, key));
   if (ruled) {
-    if (usage.isAllowed) ruled.countedBy = [...ruled.countedBy, route.id];
+    if (usage.isAllowed) ruled.countedBy = [...ruled.countedBy, limitId];
     const limitFields = rateFields(rule, usage);
     // Clients that read one policy must see the exhausted one.
     ruled.rateFields =

@@ -58,7 +58,10 @@ const EXPLAIN: Record<SiteRule, (input: RuleInput) => RuleResult | Promise<RuleR
     return { passes: refusal === null, reason: refusal ?? 'served' };
   },
   cors: ({ cors }) => ({ passes: !cors?.isPreflight, reason: corsReason(cors) }),
-  'rate-limit': () => ({ passes: true, reason: 'not counted by explain' }),
+  'rate-limit': ({ route: { rateLimit } }) => ({
+    passes: true,
+    reason: `not counted by explain${rateLimit?.name === undefined ? '' : ` (shared limit "${rateLimit.name}")`}`,
+  }),
   async 'basic-auth'({ route: { basicAuth }, received, passwords, env }) {
     const { users, problem } = hashesOf(basicAuth?.users ?? {}, env);
     if (problem !== null) return { passes: false, reason: problem };

@@ -12,12 +12,12 @@ import {
 
 const PUBLIC_FIELDS = Object.entries({
   'pools.*': 'strategy.key.* affinity.name affinity.sameSite affinity.domain fallbackPool refusals.field',
-  'pools.*.backends.*': 'id url binding hostHeader region',
+  'pools.*.backends.*': 'id url binding hostHeader tlsServerName region',
   'pools.*.discovery': 'name namespace prefix urls.*',
   'pools.*.health':
     'expect.status.* monitors.*.expect.status.* path.secret headers.*.secret monitors.*.path.secret monitors.*.headers.*.secret',
   'routes.*':
-    'id pool split.*.pool mirror.pool allow.* deny.* rateLimit.key.* basicAuth.realm basicAuth.users.*.secret',
+    'id pool split.*.pool mirror.pool allow.* deny.* rateLimit.name rateLimit.key.* basicAuth.realm basicAuth.users.*.secret',
   'routes.*.match':
     'hosts.* paths.* methods.* clients.* headers.*.secret headers.*.*.secret cookies.*.secret cookies.*.*.secret',
   'routes.*.request':
