@@ -117,6 +117,8 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     });
     ctx.blockConcurrencyWhile(async () => {
       this.#assignment = await this.#store.readAssignment();
+      // An earlier release may have stored the assignment without starting its lookups.
+      if (this.#finder.nextAt() === null) this.#configureFinder();
       // Alarms stop after six failures in a row, and may be far ahead if the clock was set back. So the next one is
       // set whenever the object wakes up.
       const alarmAt = await ctx.storage.getAlarm();
@@ -140,8 +142,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     this.#probesMax = Number.POSITIVE_INFINITY;
     this.#state = markAllUnreported(redefine(this.#state, definition, Date.now()), Date.now(), isRepeated);
     this.#store.writeAssignment(this.#assignment);
-    const isFirst = definition !== null && monitorVantagesOf(definition)[0] === vantage;
-    this.#finder.configure(isFirst ? definition.discovery : undefined);
+    this.#configureFinder();
     this.#store.writeState(this.#state);
     this.ctx.waitUntil(this.#report());
     await this.#scheduleAlarm();
@@ -201,6 +202,12 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     } finally {
       await this.#scheduleAlarm();
     }
+  }
+
+  #configureFinder(): void {
+    const { definition, vantage } = this.#assignment ?? {};
+    const isFirst = definition && monitorVantagesOf(definition)[0] === vantage;
+    this.#finder.configure(isFirst ? definition.discovery : undefined);
   }
 
   /** Makes the lookups that are due until `probing` ends. Neither waits for the other, since both can be slow. */

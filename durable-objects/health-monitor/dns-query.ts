@@ -2,7 +2,7 @@
 // records silently. Import this module lazily: it loads the codec.
 /// <reference path="./dns-packet.d.ts" />
 import { connect } from 'cloudflare:sockets';
-// The package of this name, so that a Worker needs no Node.js compatibility.
+// The npm package, by an alias in wrangler.toml.
 import { Buffer } from 'buffer';
 import codec from 'dns-packet';
 import { concat } from '../../core/concat.ts';

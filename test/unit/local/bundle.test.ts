@@ -35,6 +35,12 @@ describe('the bundle', () => {
     expect(sources).not.toContain('node_modules/zod/v4/classic/from-json-schema.js');
   });
 
+  it('imports no module of Node.js, so that the library runs with any compatibility date', () => {
+    const imported = readFileSync(file, 'utf8').matchAll(/\bimport[\w\s{},*$]*from"([\w:/]+)"/g);
+    const names = new Set([...imported].map(([, name]) => name));
+    expect([...names].sort()).toEqual(['cloudflare:sockets', 'cloudflare:workers']);
+  });
+
   it('is minified', () => {
     // Only without minifying does esbuild write a comment for each source file.
     const text = readFileSync(file, 'utf8');
@@ -97,7 +103,7 @@ describe('its start', () => {
   it('makes no schema and nothing of the control plane', () => {
     const { callsBySource } = startWork(file);
     const early =
-      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/api\/|core\/config\/.*schema\.ts)/;
+      /^(node_modules\/(zod|hono|@hono|@asteasolutions|jsonc-parser|dns-packet|buffer)|worker\/(control-plane|api|kv\/(http|redis))\/|core\/api\/|core\/config\/.*schema\.ts)/;
     expect([...callsBySource.keys()].filter((path) => early.test(path))).toEqual([]);
     // So that nothing passes because nothing was counted.
     expect(callsBySource.has('runtime/two-generation-lru.ts')).toBe(true);
