@@ -1,7 +1,7 @@
 // Supervises the workerd processes of a self-hosted server. It restarts those that crash or hang, all of them after the
 // clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
 // shutdown, and before a restart for the clock.
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../../core/text/sentences.ts';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
@@ -19,6 +19,8 @@ export interface SupervisorOptions {
   readonly notify: (line: string) => void;
   /** How long requests in flight may delay a restart for the clock. */
   readonly drainSeconds: number;
+  /** Waits before a restart. Default: a timer. */
+  readonly pause?: (ms: number) => Promise<void>;
 }
 
 interface Watched {
@@ -74,7 +76,7 @@ export class Supervisor {
   }
 
   #supervise(served: ServedProcess, number: number): Promise<void> {
-    const { events, notify } = this.#options;
+    const { events, notify, pause = sleep } = this.#options;
     const name = `process-${number}`;
     const watch = (workerd: RunningWorkerd, clockSteps: number) => {
       const heartbeat = new Heartbeat(served.heartbeat);
