@@ -5,6 +5,8 @@ type Advice = readonly [cause: string, remedy: string];
 
 const SEND_TTL = 'Send `Cache-Control: max-age=N` from the origin';
 const IF_PUBLIC = 'If the response is the same for everyone,';
+/** Directives such as `private`, `no-store` and `max-age=0` often come together, and each alone prevents caching. */
+const MAKE_PUBLIC = `${IF_PUBLIC} replace the header's whole value with \`public, max-age=N\`.`;
 
 const ADVICE = {
   'route-off': ['The route has no cache.', 'Set `cache.enabled` on the route.'],
@@ -15,17 +17,14 @@ const ADVICE = {
   ],
   'no-cache': [
     'The origin demands revalidation for every request.',
-    'Replace `no-cache` with `max-age=N`, or send `CDN-Cache-Control: max-age=N`, which browsers ignore.',
+    "Replace the header's whole value with `max-age=N`, or send `CDN-Cache-Control: max-age=N`, which browsers ignore.",
   ],
   'stale-on-arrival': [
     'The TTL had run out when the response arrived.',
     "Check the origin's clock, and the `Age` that a cache behind Roundel adds.",
   ],
-  'no-store': [
-    'The origin forbids storing the response.',
-    `${IF_PUBLIC} replace \`no-store\` with \`max-age=N\`.`,
-  ],
-  private: ['The origin marks the response as private.', `${IF_PUBLIC} replace \`private\` with \`public\`.`],
+  'no-store': ['The origin forbids storing the response.', MAKE_PUBLIC],
+  private: ['The origin marks the response as private.', MAKE_PUBLIC],
   'set-cookie': [
     'The response sets a cookie.',
     `${IF_PUBLIC} stop setting the cookie there, or set \`cache.setCookie\` to \`strip\`.`,

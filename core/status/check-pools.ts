@@ -16,6 +16,9 @@ const BACKENDS_SHOWN_MAX = 10;
 /** Older failures are no longer reported. */
 const RECENT_MS = 60_000;
 const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as const;
+/** Matches the reason of a health check that timed out. */
+const TIMED_OUT = /^no response within/;
+const SLOW_ADVICE = 'does not respond in time: check its load and the network, or raise the timeout';
 
 type PoolSummary = NonNullable<Status['pools']>[string];
 
@@ -26,6 +29,8 @@ interface BackendFault {
   readonly what: string;
   readonly since: number | null;
   readonly event: StoredEvent | null;
+  /** Its latest failure is a timeout, so the server may well be running. */
+  readonly isSlow?: boolean;
 }
 
 export interface PoolsReport {
@@ -80,8 +85,11 @@ function faultOf(
       what: backendUnhealthy(subject, seen.reason),
       since: seen.since,
       event,
+      isSlow: TIMED_OUT.test(seen.reason),
     };
   }
+  const failed = latestEvent(...FAILURES);
+  const isSlow = failed?.type === 'origin-timeout';
   // A later health status of `healthy` ends an ejection early.
   const ejected = latestEvent('backend-ejected', 'backend-healthy');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
@@ -93,27 +101,27 @@ function faultOf(
       what: backendEjected(subject, cause),
       since: ejected?.at ?? null,
       event: ejected,
+      isSlow,
     };
   }
-  const failed = latestEvent(...FAILURES);
   if (seen?.state === 'unhealthy') {
     const cause = failed === null ? '' : `; ${backendFails(subject, detailOf(failed).detail)}`;
     const what = backendUnhealthy(subject, seen.reason) + cause;
-    return { backend, type: 'down', what, since: seen.since, event: failed };
+    return { backend, type: 'down', what, since: seen.since, event: failed, isSlow };
   }
   if (failed === null || nowMs - failed.at > RECENT_MS) return null;
   const what = backendFails(subject, detailOf(failed).detail);
-  return { backend, type: 'failing', what, since: failed.at, event: failed };
+  return { backend, type: 'failing', what, since: failed.at, event: failed, isSlow };
 }
 
 const isError = ({ type }: BackendFault): boolean => type === 'unbound' || type === 'unhealthy';
 
 function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Commands): Problem {
-  const { backend, type, what, since, event } = fault;
+  const { backend, type, what, since, event, isSlow } = fault;
   const severity = isError(fault) ? 'error' : 'warning';
   const location =
     backend.binding === undefined ? `at ${plain(backend.url)}` : `behind binding ${plain(backend.binding)}`;
-  const start = `Start or repair the server ${location}`;
+  const start = isSlow ? `The server ${location} ${SLOW_ADVICE}` : `Start or repair the server ${location}`;
   const todo = pool.health
     ? `${start}. If it is running, run the health check: ` +
       `${commands.post(['pools', name, 'probe'])}. Traffic returns automatically once ` +
@@ -145,8 +153,9 @@ function checkPool(
   const since = Math.max(...unusable.map((one) => one.since ?? 0)) || null;
   const problem = { severity: 'error', subject: name, since, event: null } as const;
   const probe = health ? `: ${commands.post(['pools', name, 'probe'])}` : '';
+  const areSlow = unusable.every(({ isSlow }) => isSlow);
   if (usable > 0) {
-    const todo = `Start or repair ${listed(unusable.map(({ backend }) => backend.id))}, before the others are overloaded`;
+    const todo = `${areSlow ? 'Repair' : 'Start or repair'} ${listed(unusable.map(({ backend }) => backend.id))}, before the others are overloaded`;
     return [{ ...problem, what: sentence(poolInPanic(name, usable, inRotation)), todo }];
   }
   const then =
@@ -159,7 +168,8 @@ function checkPool(
       ? `Start the server. If it is running, check ${health ? "the health check's path" : "the backend's URL"}`
       : 'Start the servers. If they are running, look for a common cause: ' +
         `the network, a deployment, or ${health ? 'a wrong health check path' : 'wrong URLs'}`;
-  const todo = `${start}. See the results${probe || ' in the events'}`;
+  const slow = `${inRotation === 1 ? 'The' : 'Each'} server ${SLOW_ADVICE}`;
+  const todo = `${areSlow ? slow : start}. See the results${probe || ' in the events'}`;
   return [{ ...problem, what, todo }];
 }
 

@@ -80,7 +80,20 @@ function sideOf(rotation: Pick<Side, 'backends' | 'strategy'>, isBuilt: boolean)
   return { backends, strategy, balancer, shares };
 }
 
-const rotationOf = (pool: PreviewedPool) => ({ backends: firstTierBackends(pool), strategy: pool.strategy });
+/**
+ * The sources that can supply a key, each once and in one spelling. Every request has those without a name, such as
+ * `path`, so none after the first of them is used.
+ */
+function usedSources(key: readonly string[]): string[] {
+  const last = key.findIndex((source) => !source.includes(':'));
+  const used = last === -1 ? key : key.slice(0, last + 1);
+  return [...new Set(used.map((source) => (source.startsWith('header:') ? source.toLowerCase() : source)))];
+}
+
+const rotationOf = (pool: PreviewedPool) => ({
+  backends: firstTierBackends(pool),
+  strategy: { ...pool.strategy, key: usedSources(pool.strategy.key) },
+});
 
 /** True if a request's backend is fixed, by its key or because all go to the same one. */
 function isPinned({ balancer }: Side): boolean {

@@ -182,6 +182,26 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(pools).toEqual({ web: { backends: 3, usable: 2 } });
   });
 
+  it.each([
+    ['origin-timeout', 'no response within 2000 ms', false],
+    ['origin-unreachable', 'connection refused', true],
+  ])('a server is to be started only if it is not merely slow: %s', (type, reason, isStopped) => {
+    const events = known([event(1, type, 'web/a', { detail: reason })]);
+    for (const [health, a] of [
+      [{ health: { path: '/' } }, { ...down, reason }],
+      [{}, down],
+      [{}, { ...healthy, ejectedUntil: NOW + 1_000 }],
+      [{}, healthy],
+    ] as const) {
+      const pools = poolsOf(
+        { ...document, pools: { web: { backends: backends.slice(0, 1), ...health } } },
+        { a },
+      );
+      const advice = status({ pools, events }).problems.map(({ todo }) => todo.startsWith('Start'));
+      expect(new Set(advice)).toEqual(new Set([isStopped]));
+    }
+  });
+
   it('all origins are down', () => {
     const { summary, problems } = status({ pools: poolsOf(document, { a: down, b: down, c: down }) });
     const none = 'Pool web has no healthy backends (0 of 3)';

@@ -91,6 +91,20 @@ describe('the preview of a change', () => {
     expect(preview).toEqual({ keysMovedRatio: 0, maxShareBefore: 1, maxShareAfter: 1 });
   });
 
+  it.each([
+    ['path', 'path,url', false],
+    ['cookie:a,client-ip,path', 'cookie:a,client-ip', false],
+    ['header:X-User', 'header:x-user,header:X-USER', false],
+    ['path', 'url,path', true],
+    ['cookie:a', 'cookie:a,path', true],
+    ['cookie:a', 'cookie:A', true],
+  ])('compares only the key sources that are used: %s and %s', (from, to, moves) => {
+    for (const type of ['consistent-hash', 'maglev', 'rendezvous']) {
+      const keyed = (key: string) => pool(backends(2), { type, key: key.split(',') });
+      expect(previewPool(keyed(from), keyed(to)).keysMovedRatio > 0, type).toBe(moves);
+    }
+  });
+
   it('predicts that most keys move when the seed, the kind of key or the strategy changes', () => {
     const before = pool(backends(4));
     for (const strategy of [{ hashSeed: 1 }, { key: ['path'] }, { type: 'random' }]) {
