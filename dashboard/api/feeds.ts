@@ -42,7 +42,7 @@ export const stats = feed<Stats>(1_000, async (before) => {
   return joinStats(before, fresh);
 });
 
-const TOP_NAMES_MAX = 12;
+const TOP_NAMES_MAX = 50;
 
 export const cacheUse = feed(3_000, () => api.cacheUse(TOP_NAMES_MAX));
 

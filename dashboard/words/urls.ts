@@ -18,5 +18,7 @@ export const urlHeading = (origin: string | null): string =>
 
 export const lacksValues = (url: string): boolean => url.search(VALUELESS) !== -1;
 
+export const VALUES_MISSING = 'Query values are not recorded. Fill them in: each value is a separate URL.';
+
 /** Marks omitted query values: "/find?q=…". */
 export const withGaps = (url: string): string => url.replaceAll(VALUELESS, '$1…');

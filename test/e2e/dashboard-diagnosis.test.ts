@@ -2,13 +2,14 @@
 // each kind serves the whole file.
 // @module-tag slow
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { adviceFor } from '../../core/cache/not-cached-reasons.ts';
 import { startBrowser } from '../support/browser.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 import { expectSoundPage } from '../support/sound-page.ts';
+import { waitUntil } from '../support/wait-until.ts';
 
 const SLOW_MS = 1_500;
 const MARKUP = '<img src=x onerror=alert(1)> `tick`';
@@ -140,6 +141,39 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     await expectSoundPage(page, 'diagnosis-traffic');
   });
 
+  it('shows each latency in its own column', async () => {
+    // Measured latencies may coincide.
+    const isTraffic = ({ pathname }: URL) => pathname.endsWith('/v1/traffic');
+    const traffic = await product.api.traffic({ limit: 15 });
+    const json = {
+      ...traffic,
+      routes: traffic.routes.map((one) => ({ ...one, p50Ms: 11, p99Ms: 22 })),
+      slowUrls: traffic.slowUrls.map((one) => ({ ...one, meanMs: 33, maxMs: 44 })),
+    };
+    await page.route(isTraffic, (route) => route.fulfill({ json }));
+    onTestFinished(() => page.unroute(isTraffic));
+    await open('traffic');
+    const latencies = async () => [
+      ...(await numbersOf('Routes', 'site')).slice(-2),
+      ...(await numbersOf('Slowest URLs', '/report?month=…')).slice(-2),
+    ];
+    await expect.poll(latencies, POLL).toEqual([11, 22, 33, 44]);
+  });
+
+  it('asks for the query values of a recorded URL before it explains it', async () => {
+    await open('traffic');
+    const explained = page.waitForRequest(
+      (one) => one.method() === 'POST' && one.url().endsWith('/v1/explain'),
+    );
+    await section('Slowest URLs').getByRole('link', { name: '/report?month=…' }).click();
+    await page.getByText('Query values are not recorded.').waitFor();
+    await page.locator('input[name="url"]:focus').waitFor();
+    await page.keyboard.type('may');
+    await page.keyboard.press('Enter');
+    expect((await explained).postDataJSON().url).toBe(`${product.url}/report?month=may`);
+    await page.locator('.explanation').waitFor();
+  });
+
   it('polls the chosen window, and only while the view is open', async () => {
     await open('traffic');
     const polled = page.waitForRequest(/\/v1\/traffic\?.*minutes=60/);
@@ -227,6 +261,36 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     await product.api.patchConfig({ pools: { web: { overprovisioning: 2 } } });
     expect(await rollBack.getAttribute('href')).toBe('#configuration/2');
   });
+
+  it('lists more uncached URLs than top URLs', async () => {
+    for (let i = 0; i < 21; i++) await request(1, `/blog/many-${i}`);
+    await open('cache');
+    await section('Why not cached, by URL').getByRole('button').click();
+    const listed = section('Why not cached, by URL').getByRole('link', { name: '/blog/many-' });
+    await expect.poll(() => listed.count(), POLL).toBe(21);
+    expect(await section('Top URLs').getByRole('rowheader').count()).toBe(12);
+  });
+
+  it.each(['private, no-store', 'private, no-cache', 'no-cache, max-age=0'])(
+    'gives a remedy for "%s" that is enough',
+    async (directives) => {
+      const path = `/remedy/${directives.replace(/\W/g, '')}`;
+      const send = (on: string, value: string) =>
+        product.origins[0]?.script({ on, answer: `200\nCache-Control: ${value}\n\nx` });
+      send(path, directives);
+      await request(2, path);
+      const { remedy } = await waitUntil(
+        async () =>
+          (await product.api.cacheUse(50)).urls.find(({ url }) => url.endsWith(path))?.notCached?.[0],
+      );
+      const [, value = ''] = remedy.split('`');
+      send(`${path}-fixed`, value.replace('=N', '=600'));
+      await request(1, `${path}-fixed`);
+      const again = await fetch(`${product.url}${path}-fixed`);
+      await again.text();
+      expect(again.headers.get('cache-status')).toMatch(/; hit/);
+    },
+  );
 
   it('did all of that without a browser console error', () => {
     expect(complaints).toEqual([]);

@@ -217,11 +217,16 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await field('Weight').fill('1,5');
       await click('Preview');
       await expect.poll(invalidFields, { timeout: 20_000 }).toEqual(['ID', 'URL', 'Weight']);
+      expect(await page.getByRole('form').innerText()).not.toContain('string');
       await expectSound('add-backend-errors');
       // This id cannot be part of a URL's path.
       await field('ID').fill('..');
       await field('URL').fill(url);
       await field('Weight').fill('');
+      await click('Preview');
+      await expect.poll(invalidFields, { timeout: 20_000 }).toEqual(['ID']);
+      expect(await confirmation('Add now').count()).toBe(0);
+      await field('ID').fill('two');
       await page.getByText('More settings').click();
       await field('Binding').fill('TWO');
       await click('Preview');
@@ -234,8 +239,8 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await expectSound('add-backend');
       await click('Add now');
       await closed();
-      await page.getByRole('heading', { name: '..', exact: true }).waitFor();
-      expect(await stored()).toEqual({ ...spare, backends: [first, { id: '..', url, binding: 'TWO' }] });
+      await page.getByRole('heading', { name: 'two', exact: true }).waitFor();
+      expect(await stored()).toEqual({ ...spare, backends: [first, { id: 'two', url, binding: 'TWO' }] });
     });
 
     it('changes a weight only as previewed, and keeps a concurrent change', async () => {
@@ -267,7 +272,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await closed();
       expect((await stored())?.backends).toMatchObject([
         { ...first, state: 'draining' },
-        { id: '..', weight: 3 },
+        { id: 'two', weight: 3 },
       ]);
     });
 
@@ -282,6 +287,11 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await click('Preview');
       await confirmation('Apply now').waitFor();
       await expectSound('change-strategy');
+      // The patch is still the same, but its preview is of another version.
+      await product.api.patchConfig({ pools: { shop: { overprovisioning: 3 } } });
+      await loaded();
+      expect(await confirmation('Apply now').count()).toBe(0);
+      await click('Preview');
       await click('Apply now');
       await closed();
       expect((await stored())?.strategy).toEqual({
@@ -302,7 +312,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
     it('removes backends, warns of the last one, and offers to fill the empty pool', async () => {
       for (const [id, warnings] of [
         ['one', 0],
-        ['..', 1],
+        ['two', 1],
       ] as const) {
         await loaded();
         await page.getByRole('rowheader', { name: id, exact: true }).getByRole('link').click();
@@ -318,6 +328,33 @@ describe('the dashboard in a browser', needs('chromium'), () => {
       await see('has no backend');
       await click('Add backend');
       await field('ID').waitFor();
+    });
+
+    it('warns before the only healthy backend is taken out, and shows no other in place of a removed one', async () => {
+      const gone = { id: 'gone', url: await closedUrl() };
+      const health = { path: '/health', intervalMs: 2_000, timeoutMs: 2_000, fall: 1 };
+      await product.api.patchConfig({ pools: { spare: { backends: [{ id: 'up', url }, gone], health } } });
+      await click('Cancel');
+      await page.goto(`${product.url}/_roundel/#pools/spare/up`);
+      await page.getByRole('row', { name: /^gone unhealthy/ }).waitFor();
+      const warning = page.getByRole('form').getByRole('alert');
+      await click('Change weight');
+      for (const [weight, warnings] of [
+        ['2', 0],
+        ['0', 1],
+      ] as const) {
+        await field('Weight').fill(weight);
+        await click('Preview');
+        await confirmation('Apply now').waitFor();
+        expect(await warning.count()).toBe(warnings);
+      }
+      await click('Remove');
+      await confirmation('Remove now').waitFor();
+      expect(await warning.count()).toBe(1);
+      await expectSound('remove-healthy-backend');
+      await product.api.patchConfig({ pools: { spare: { backends: [gone] } } });
+      await see('Backend “up” not found.');
+      expect(await confirmation('Drain').count()).toBe(0);
     });
   });
 

@@ -12,6 +12,9 @@ import { sharedOrigin, urlHeading } from '../../words/urls.ts';
 import { type DemandRow, isTruncated, requestsText } from './demand-text.ts';
 import type { PurgePrefill } from './purge-request.ts';
 
+/** The feed has more, for the list of URLs that are not cached. */
+const SHOWN = 12;
+
 export interface DemandProps {
   /** null if the reader may not purge. */
   readonly onPurge: ((prefill: PurgePrefill) => void) | null;
@@ -19,7 +22,7 @@ export interface DemandProps {
 
 export function TopUrls({ onPurge }: DemandProps) {
   const { value, error } = useFeed(cacheUse);
-  const urls = value?.urls ?? [];
+  const urls = value?.urls.slice(0, SHOWN) ?? [];
   const origin = sharedOrigin(urls.map(({ url }) => url));
   return (
     <Section title="Top URLs" note={<Since at={value?.since} />} error={error}>
@@ -38,7 +41,7 @@ export function TopUrls({ onPurge }: DemandProps) {
 
 export function TopTags({ onPurge }: DemandProps) {
   const { value, error } = useFeed(cacheUse);
-  const tags = value?.tags ?? [];
+  const tags = value?.tags.slice(0, SHOWN) ?? [];
   return (
     <Section title="Top tags" note={<Since at={value?.since} />} error={error}>
       {value !== null && tags.length === 0 && (

@@ -9,7 +9,7 @@ import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, formatInteger, NARROW_SPACE } from '../../words/numbers.ts';
-import { lacksValues } from '../../words/urls.ts';
+import { lacksValues, VALUES_MISSING } from '../../words/urls.ts';
 import {
   intendedPrefix,
   type PurgePrefill,
@@ -136,9 +136,7 @@ export function Purge({ prefill = null }: PurgeProps) {
         )}
       </form>
       <div class="result" role="status">
-        {needsQueryValues && (
-          <p>Query values are not recorded. Fill them in: each value is a separate URL.</p>
-        )}
+        {needsQueryValues && <p>{VALUES_MISSING}</p>}
         {preview !== null && <p>{previewText(preview)}</p>}
         {isArmed && <p class="warn">All traffic goes to the origins until the cache is warm again.</p>}
         {done !== null && <Result done={done} />}

@@ -17,7 +17,7 @@ export function NotCachedUrls() {
   const { value, error } = useFeed(cacheUse);
   const urls = value === null ? [] : notCachedUrls(value);
   const origin = sharedOrigin(urls.map(({ url }) => url));
-  const { shown, showAll } = useShown(urls, URLS_SHOWN, 'URLs');
+  const { shown, showAll } = useShown(urls, URLS_SHOWN, 'top URLs');
   return (
     <Section title="Why not cached, by URL" note={<Since at={value?.notCached?.since} />} error={error}>
       {value?.notCached !== undefined && urls.length === 0 && (

@@ -10,6 +10,8 @@ import { ExplainedNotCached } from '../../parts/not-cached.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { lacksValues, VALUES_MISSING } from '../../words/urls.ts';
+import { isTruncated } from '../cache/demand-text.ts';
 import { Candidates } from './candidates.tsx';
 import { Attempts, LiveRequests } from './live-requests.tsx';
 import { parseHeaders } from './parse-headers.ts';
@@ -19,15 +21,27 @@ import { mismatchText } from './terms.ts';
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 const ROUTES_SHOWN = 8;
 
-/** A link such as `#explain/GET/URL` fills the form and submits it. */
+/** What the user must add to a recorded URL; null if it is whole. */
+function gapIn(url: string): string | null {
+  if (isTruncated(url)) return 'Only the beginning of this URL is recorded. Fill in the rest.';
+  return lacksValues(url) ? VALUES_MISSING : null;
+}
+
+/** A link such as `#explain/GET/URL` fills the form, and submits it unless parts of the URL were not recorded. */
 export function Explain({
   chosen: [linkedMethod = 'GET', linkedUrl],
 }: {
   readonly chosen: readonly string[];
 }) {
   const formElement = useRef<HTMLFormElement>(null);
+  const urlField = useRef<HTMLInputElement>(null);
+  const gap = linkedUrl === undefined ? null : gapIn(linkedUrl);
   useEffect(() => {
-    if (linkedUrl !== undefined) formElement.current?.requestSubmit();
+    if (linkedUrl === undefined) return;
+    if (gap === null) return formElement.current?.requestSubmit();
+    setExplained(null);
+    urlField.current?.focus();
+    urlField.current?.setSelectionRange(linkedUrl.length, linkedUrl.length);
   }, [linkedMethod, linkedUrl]);
   const action = useAction();
   const [explained, setExplained] = useState<Explained | Explanation | null>(null);
@@ -62,6 +76,7 @@ export function Explain({
             ))}
           </select>
           <input
+            ref={urlField}
             class="grow code"
             name="url"
             aria-label="URL"
@@ -73,6 +88,7 @@ export function Explain({
             Explain
           </button>
         </div>
+        {gap !== null && explained === null && <p>{gap}</p>}
         <details>
           <summary>Headers and client IP</summary>
           <div class="fields">

@@ -16,6 +16,7 @@ import { movedKeys } from '../configuration/moved-keys.ts';
 import { ReplacementNote } from '../configuration/replacement-note.tsx';
 import { Warnings } from '../configuration/warnings.tsx';
 import { keyShares, shareChanges, strategyOf } from './key-shares.ts';
+import { OutageWarning } from './outage-warning.tsx';
 import type { PoolChange } from './use-pool-change.ts';
 
 const SHARES_SHOWN = 6;
@@ -100,10 +101,12 @@ function Preview({
   readonly tried: DryRun;
 }) {
   // A ring of thousands of backends is slow to build, and the page renders every second.
-  const { shares, isHashed } = useMemo(() => {
+  const { before, after, shares, isHashed } = useMemo(() => {
     const before = ownValue(current.config.pools, name) ?? {};
     const after = mergePatch(before, patch) as PoolDocument;
     return {
+      before,
+      after,
       shares: shareChanges(keyShares(before), keyShares(after)),
       isHashed: [before, after].some((pool) => HASHING.includes(strategyOf(pool).type)),
     };
@@ -116,6 +119,7 @@ function Preview({
     );
   return (
     <div class="preview" role="status" tabIndex={-1}>
+      <OutageWarning name={name} before={before} after={after} />
       <p>
         <b>Creates configuration {current.version + 1}.</b> {isHashed && movedKeys(tried)}{' '}
         {shares.length === 0 && 'The configured shares stay the same.'}
@@ -172,7 +176,10 @@ export function Field({
   onInput,
 }: FieldProps) {
   const noteId = useId();
-  const messages = [...new Set(errors.map(({ message }) => sentence(message)))];
+  // The edge speaks of JSON types, but whoever fills in a form has typed no string.
+  const worded = (message: string) =>
+    message.replace(/, not a string$/, ', such as 2, without commas or units');
+  const messages = [...new Set(errors.map(({ message }) => sentence(worded(message))))];
   return (
     <div class="field">
       <label>

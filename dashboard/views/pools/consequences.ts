@@ -1,7 +1,9 @@
 // Describes in sentences what draining, disabling or enabling a backend would do to its pool's traffic. The backend
-// panel shows them before the user confirms.
+// panel shows them before the user confirms. The forms show whether their change causes an outage.
+import type { PoolDocument } from '../../../core/config/schema/schema.ts';
+import { isInRotation } from '../../../core/in-rotation.ts';
 import { count, NARROW_SPACE, percent } from '../../words/numbers.ts';
-import type { Gain } from './key-shares.ts';
+import { type Gain, withDefaults } from './key-shares.ts';
 
 export const ACTIONS = {
   enable: { name: 'Enable', state: 'active' },
@@ -73,6 +75,22 @@ export function consequenceOf(action: ActionName, situation: Situation): Consequ
     text: `${moved}: `,
     takers: takersOf(gains),
   };
+}
+
+/** Null unless the change takes away the last backend in rotation, or the last of them that is not `down`. */
+export function outageOf(
+  before: PoolDocument,
+  after: PoolDocument,
+  down: ReadonlySet<string>,
+): string | null {
+  const inRotation = ({ backends = [] }: PoolDocument) => backends.map(withDefaults).filter(isInRotation);
+  const hasHealthy = (pool: PoolDocument) => inRotation(pool).some(({ id }) => !down.has(id));
+  const fallback = after.fallbackPool && `go to the fallback pool ${after.fallbackPool}`;
+  if (inRotation(before).length > 0 && inRotation(after).length === 0)
+    return `No backend would be left to take requests. They would ${fallback ?? 'get 503'}.`;
+  if (hasHealthy(before) && !hasHealthy(after))
+    return `No healthy backend would be left. Requests would ${fallback ?? 'fail until another one recovers'}.`;
+  return null;
 }
 
 function takersOf(gains: readonly Gain[]): string[] {

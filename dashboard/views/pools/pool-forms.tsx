@@ -1,8 +1,8 @@
 // The forms of the Pools view: add a backend, remove one, change its weight, and change the pool's strategy.
 import { useEffect, useId, useMemo, useState } from 'preact/hooks';
+import { formatPath } from '../../../core/config/schema/field-error.ts';
 import type { BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { HASHING, UNWEIGHTED } from '../../../core/config/schema/strategy-types.ts';
-import { isInRotation } from '../../../core/in-rotation.ts';
 import { linkTo } from '../../browser/route.ts';
 import { ChangeForm, errorsAt, Field, type FieldProps } from './change-form.tsx';
 import { strategyOf, withDefaults } from './key-shares.ts';
@@ -39,11 +39,16 @@ const MORE_SETTINGS = ['priority', 'region', 'hostHeader', 'binding'] as const;
 
 export function AddBackend({ target, pool, onClose }: PoolFormProps) {
   const [fields, setFields] = useState(NO_BACKEND);
-  const change = usePoolChange(target, addBackend(pool, fields), () => {
+  const onApplied = () => {
     location.hash = linkTo('pools', target.name, fields.id.trim());
     onClose();
-  });
+  };
   const pathOf = (name: string) => ['backends', pool.backends?.length ?? 0, name];
+  // A configuration may have these IDs, but a URL drops them from its path, so the API could not drain the backend.
+  const ownErrors = ['.', '..'].includes(fields.id.trim())
+    ? [{ path: formatPath(['pools', target.name, ...pathOf('id')]), message: 'must not be "." or ".."' }]
+    : [];
+  const change = usePoolChange(target, addBackend(pool, fields), onApplied, ownErrors);
   const bound = (name: keyof BackendFields): Omit<FieldProps, 'label'> => ({
     value: fields[name],
     errors: errorsAt(change, pathOf(name)),
@@ -127,8 +132,6 @@ export function RemoveBackend({ target, pool, backend, onClose }: BackendFormPro
   });
   // There is nothing to fill in, so the form opens with its preview.
   useEffect(() => void change.submit(), []);
-  const inRotation = (pool.backends ?? []).filter((one) => isInRotation(withDefaults(one)));
-  const isLast = inRotation.length === 1 && inRotation[0] === backend;
   return (
     <ChangeForm
       change={change}
@@ -137,12 +140,6 @@ export function RemoveBackend({ target, pool, backend, onClose }: BackendFormPro
       fields={[]}
       onCancel={onClose}
     >
-      {isLast && (
-        <p class="bad" role="alert">
-          It is the last backend that takes requests. Without it, they{' '}
-          {pool.fallbackPool === undefined ? 'get 503' : `go to the fallback pool ${pool.fallbackPool}`}.
-        </p>
-      )}
       {backend.binding !== undefined && (
         <p>
           The Worker keeps its binding <code>{backend.binding}</code>.

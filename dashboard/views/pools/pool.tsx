@@ -6,6 +6,7 @@ import type { BackendHealth } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
+import { linkTo } from '../../browser/route.ts';
 import { backendRows } from '../../parts/backend-rows.ts';
 import { Section } from '../../parts/section.tsx';
 import { ownValue } from '../../plots/series.ts';
@@ -121,6 +122,13 @@ function Backends({ target, pool, health: reported, chosen, children }: PoolProp
   const seenOf = row && ownValue(health, row.id);
   if (row === undefined || backend === undefined || seenOf === undefined) {
     return <p>Pool “{name}” has no backend: its requests get an error, or go to its fallback pool.</p>;
+  }
+  if (chosen !== undefined && chosen !== row.id) {
+    return (
+      <p>
+        Backend “{chosen}” not found. <a href={linkTo('pools', name)}>Show the pool's backends</a>
+      </p>
+    );
   }
   const action = preview?.id === row.id ? preview.action : null;
   const situationAfter = (wanted: ActionName): Situation => {

@@ -35,7 +35,13 @@ interface Preview {
   readonly tried: DryRun | null;
 }
 
-export function usePoolChange(target: Target, patch: PoolPatch, onApplied: () => void): PoolChange {
+/** `ownErrors`: what the form refuses although the edge accepts it. They fail the preview. */
+export function usePoolChange(
+  target: Target,
+  patch: PoolPatch,
+  onApplied: () => void,
+  ownErrors: readonly FieldError[] = [],
+): PoolChange {
   const { version } = target.current;
   const action = useAction();
   const [preview, setPreview] = useState<Preview | null>(null);
@@ -47,7 +53,12 @@ export function usePoolChange(target: Target, patch: PoolPatch, onApplied: () =>
     const headers = { 'if-match': versionTag(version) };
     if (!isArmed) {
       const result = await action.run(() => api.patchConfig(document, { headers, dryRun: true }));
-      setPreview({ version, patchText: JSON.stringify(patch), tried: result });
+      const judged = result && {
+        ...result,
+        valid: result.valid && ownErrors.length === 0,
+        errors: [...result.errors, ...ownErrors],
+      };
+      setPreview({ version, patchText: JSON.stringify(patch), tried: judged });
     } else if ((await action.run(() => api.patchConfig(document, { headers }))) !== null) {
       setPreview(null);
       onApplied();

@@ -13,7 +13,7 @@ const clock = new WallClock();
 const SHOWN = 10;
 
 export function Failures({ failures }: { readonly failures: readonly RequestLine[] }) {
-  const { shown, showAll } = useShown(failures, SHOWN, 'requests');
+  const { shown, showAll } = useShown(failures, SHOWN, 'latest requests');
   const origin = sharedOrigin(failures.map(({ url }) => url));
   return (
     <Section title="Latest failed requests" note={origin === null ? undefined : `at ${plain(origin)}`}>

@@ -49,7 +49,7 @@ export function Routes({ traffic: { routes } }: TableProps) {
 }
 
 export function FailingUrls({ traffic: { failingUrls, failures } }: TableProps) {
-  const { shown, showAll } = useShown(failingUrls, SHOWN, 'URLs');
+  const { shown, showAll } = useShown(failingUrls, SHOWN, 'top URLs');
   const origin = sharedOrigin(failingUrls.map(({ url }) => url));
   const methodOf = ({ route, url }: UrlTraffic) =>
     failures.find((one) => one.route === route && one.url === url)?.method;
@@ -80,7 +80,7 @@ export function FailingUrls({ traffic: { failingUrls, failures } }: TableProps) 
 }
 
 export function SlowUrls({ traffic: { slowUrls } }: TableProps) {
-  const { shown, showAll } = useShown(slowUrls, SHOWN, 'URLs');
+  const { shown, showAll } = useShown(slowUrls, SHOWN, 'top URLs');
   const origin = sharedOrigin(slowUrls.map(({ url }) => url));
   if (shown.length === 0) return null;
   return (

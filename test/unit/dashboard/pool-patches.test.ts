@@ -5,11 +5,13 @@ import type { ConfigDocument, PoolDocument } from '../../../core/config/schema/s
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { outageOf } from '../../../dashboard/views/pools/consequences.ts';
 import { shareChanges } from '../../../dashboard/views/pools/key-shares.ts';
 import {
   addBackend,
   isFirstOfSplit,
   NO_BACKEND,
+  removeBackend,
   setStrategy,
   setWeight,
 } from '../../../dashboard/views/pools/pool-patches.ts';
@@ -77,6 +79,23 @@ it.each(['', ' ', '1,5', '0x10', 'Infinity', '-1', '1001'])(
     expect(problemsOf(document)).toEqual(['pools.web.backends[0].weight']);
   },
 );
+
+it.each([
+  ['no other', [], /503/],
+  ['only a drained one', [{ id: 'b', state: 'draining' }], /503/],
+  ['only one that is down', [{ id: 'down' }], /healthy/],
+  ['a healthy one', [{ id: 'down' }, { id: 'b' }], /^$/],
+  ['a healthy standby', [{ id: 'b', priority: 1 }], /^$/],
+] as const)('foresees whether it is an outage to take out a backend beside %s', (_, others, expected) => {
+  const before = { backends: [a, ...others.map((one) => ({ ...a, ...one }))] };
+  const outage = (patch: object) =>
+    outageOf(before, mergePatch(before, patch) as PoolDocument, new Set(['down']));
+  for (const patch of [removeBackend(before, 'a'), setWeight(before, 'a', '0')]) {
+    expect(outage(patch) ?? '').toMatch(expected);
+    expect(outage({ ...patch, fallbackPool: 'spare' }) ?? 'spare').toContain('spare');
+  }
+  expect(outage(setWeight(before, 'a', '2'))).toBeNull();
+});
 
 it('lists the shares that change, the largest difference first', () => {
   const shares = (byId: Record<string, number>) => new Map(Object.entries(byId));
