@@ -23,45 +23,51 @@ export type FindRoutes<T> = (
 
 export type IndexRoutes = <T>(items: readonly T[], patternsOf: (item: T) => Patterns) => FindRoutes<T>;
 
-/** Ascending positions of items, by their paths. */
-type PathMap = PatternMap<number[]>;
+/** Ascending positions of items, by pattern. */
+type Positions = PatternMap<number[]>;
 
 const ANY = ['*'];
-/** The paths of a route with more hosts are stored once for all of them, so that the index is not hosts × paths. */
-const SEPARATE_HOSTS_MAX = 4;
+/**
+ * A route with more hosts is indexed by its hosts and by its paths separately, so that the index is not hosts × paths.
+ */
+const NESTED_HOSTS_MAX = 4;
 
 /** O(size of the patterns). */
 export const indexRoutes: IndexRoutes = (items, patternsOf) => {
-  const byHost = new PatternMap<PathMap[]>();
-  const byHostList = new Map<string, PathMap>();
-  const pathMapOf = (hostNames: readonly string[]): PathMap => {
-    const key = hostNames.join(' ');
-    let byPath = byHostList.get(key);
-    if (byPath === undefined) {
-      byPath = new PatternMap();
-      byHostList.set(key, byPath);
-      for (const name of hostNames) byHost.valueFor(name, () => []).push(byPath);
-    }
-    return byPath;
-  };
+  const byHostAndPath = new PatternMap<Positions>();
+  const wide: Record<'byHost' | 'byPath', Positions> = { byHost: new PatternMap(), byPath: new PatternMap() };
   for (const [position, item] of items.entries()) {
     const { hostNames, paths } = patternsOf(item);
-    const names = hostNames.length === 0 ? ANY : hostNames;
-    for (const hostList of names.length > SEPARATE_HOSTS_MAX ? [names] : names.map((name) => [name])) {
-      const byPath = pathMapOf(hostList);
-      for (const path of paths.length === 0 ? ANY : paths) byPath.valueFor(path, () => []).push(position);
+    const addTo = (positions: Positions, patterns: readonly string[]): void => {
+      for (const pattern of orAny(patterns)) positions.valueFor(pattern, () => []).push(position);
+    };
+    if (hostNames.length > NESTED_HOSTS_MAX) {
+      addTo(wide.byHost, hostNames);
+      addTo(wide.byPath, paths);
+      continue;
+    }
+    for (const name of orAny(hostNames)) {
+      const byPath = byHostAndPath.valueFor(name, () => new PatternMap());
+      addTo(byPath, paths);
     }
   }
 
   return (hosts, paths, also) => {
-    const lists = new Set<readonly number[]>();
+    const names = hosts.map((host) => splitHost(host).name);
+    const ofHosts = wide.byHost.find(names);
+    // Either search finds all of these routes that match, so the one with fewer results will do.
+    const ofPaths = ofHosts.length === 0 ? ofHosts : wide.byPath.find(paths);
+    const lists = new Set<readonly number[]>(countIn(ofPaths) < countIn(ofHosts) ? ofPaths : ofHosts);
     if (also !== undefined) lists.add([also]);
-    for (const pathMaps of new Set(byHost.find(hosts.map((host) => splitHost(host).name)))) {
-      for (const byPath of pathMaps) for (const list of byPath.find(paths)) lists.add(list);
-    }
+    for (const byPath of byHostAndPath.find(names)) for (const list of byPath.find(paths)) lists.add(list);
     return inOrder(items, lists);
   };
 };
+
+const orAny = (patterns: readonly string[]): readonly string[] => (patterns.length === 0 ? ANY : patterns);
+
+const countIn = (lists: readonly (readonly number[])[]): number =>
+  lists.reduce((count, { length }) => count + length, 0);
 
 /**
  * Merges ascending lists of positions. The longest is read only as far as the caller goes, since thousands of routes

@@ -56,6 +56,10 @@ describe.each([
       'a route of its own, beside a shared one',
       [route('both', ['*.test'], { match: { paths: ['/a'] } }), SHOP, BLOG],
     ],
+    [
+      'a route of its own, before one for some of its paths',
+      [SHOP, route('api', ['shop.test'], { match: { paths: ['/api/*'] } }), route('blog', ['*.test'])],
+    ],
     ['a route of its own, before a wildcard', [SHOP, route('blog', ['*.test'])]],
     [
       'a route that trusts the header',

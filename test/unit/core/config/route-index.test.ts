@@ -170,6 +170,11 @@ describe('a large table', () => {
       { hosts: ['shop.test', 'tN.test'], paths: ['/N/*'] },
       'http://shop.test/N/',
     ],
+    [
+      'many common hosts and an own one',
+      { hosts: words('a.test b.test c.test shop.test tN.test'), paths: ['/N/*'] },
+      'http://shop.test/N/',
+    ],
     ['suffixes', { paths: ['/*/page-N.html'] }, 'http://shop.test/en/page-N.html'],
     ['redirects', { paths: ['/old/N'] }, 'http://shop.test/old/N'],
   ])('tries only a few routes: %s', (name, match, url) => {
