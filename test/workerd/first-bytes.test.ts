@@ -56,6 +56,12 @@ it.each<[string, (started: ReturnType<typeof download>) => void]>([
   expect([budget.reservedBytes, vi.getTimerCount()]).toEqual([0, 0]);
 });
 
+it('takes the largest short body in one read', async () => {
+  const { reading, origin } = download(SHORT_BYTES_MAX);
+  origin.enqueue(new Uint8Array(SHORT_BYTES_MAX));
+  expect(((await reading) as FirstBytes).chunk?.value?.byteLength).toBe(SHORT_BYTES_MAX);
+});
+
 it('keeps no large buffer for a body that has only begun', async () => {
   const { reading, origin } = download(SHORT_BYTES_MAX);
   origin.enqueue(Uint8Array.of(1, 2, 3));
