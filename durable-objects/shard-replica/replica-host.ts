@@ -8,6 +8,7 @@ import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { EdgeHeader, ReplicaAddress } from '../interfaces/shard-replica.ts';
 import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import { SqliteCrawlJournal } from '../storage/crawl-journal.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
@@ -82,7 +83,7 @@ export class ReplicaHost {
     this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
     this.#capacityReporter = new CapacityReporter(async (groupId) => directoryOf(env).reportCrowded(groupId));
     this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
-    this.admission = new ShardAdmission(this.store, {
+    this.admission = new ShardAdmission(this.store, new SqliteCrawlJournal(sql), {
       shard: () => this.store.head()?.identity.shard ?? 0,
       record: (event) => ctx.waitUntil(recordReplicaEvent(env, this.store.head()?.identity.groupId, event)),
       // A lost report only makes the responses seem less popular.

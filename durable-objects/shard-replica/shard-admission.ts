@@ -1,6 +1,6 @@
 // Connects the admission policy (core/cache/admission) to a replica. The primary decides, persists its view of a crawl
 // and records the events. A backup only reports the reads that the primary cannot see.
-import { Admission, type Verdict } from '../../core/cache/admission/admission.ts';
+import { Admission, type CrawlJournal, type Verdict } from '../../core/cache/admission/admission.ts';
 import { CrawlDetector } from '../../core/cache/admission/crawl-detector.ts';
 import { urlHashOf } from '../../core/cache/admission/missed-urls.ts';
 import { SampledReads } from '../../core/cache/admission/read-sample.ts';
@@ -27,7 +27,7 @@ export class ShardAdmission {
   readonly #policy: Admission;
   readonly #sampledReads = new SampledReads();
 
-  constructor(store: SqliteStore, deps: AdmissionDeps) {
+  constructor(store: SqliteStore, journal: CrawlJournal, deps: AdmissionDeps) {
     this.#store = store;
     this.#deps = deps;
     this.#detector = new CrawlDetector(
@@ -38,7 +38,7 @@ export class ShardAdmission {
       },
       store.crawlState(),
     );
-    this.#policy = new Admission(this.#detector);
+    this.#policy = new Admission(this.#detector, journal);
   }
 
   /** For a lookup that finds nothing stored. Without `wantLease`, it only predicts. */

@@ -1,11 +1,13 @@
 // Crawl detection in a shard of three replicas: hibernation, failover, purges, and hits that only backups see.
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
+import { JOURNAL_BATCH } from '../../core/cache/admission/admission.ts';
 import { QUIET_MS } from '../../core/cache/admission/crawl-detector.ts';
 import { CRAWL_THRESHOLD_MIN as THRESHOLD } from '../../core/config/schema/crawl-threshold.ts';
 import { httpEntryKey } from '../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import { SqliteCrawlJournal } from '../../durable-objects/storage/crawl-journal.ts';
 import { SqliteStore } from '../../durable-objects/storage/sqlite-store.ts';
 import { DEFAULT_CACHE_POLICY } from '../support/default-cache-policy.ts';
 import { clearFaults } from '../support/faults/fault-table.ts';
@@ -71,10 +73,12 @@ async function endsOf(shard: number): Promise<unknown[]> {
 }
 
 it('a crawl outlasts hibernation, and ends if the shard wakes after a quiet minute', async () => {
-  expect(await crawl(0, THRESHOLD + 50)).toBe(50);
+  expect(await crawl(0, THRESHOLD)).toBe(0);
+  const deferred = newKeyIn(0);
+  expect([await isDeferred(deferred), await crawl(0, 50)]).toEqual([true, 50]);
   const primary = await primaryOf(0);
   await evictDurableObject(replicaStub(0, primary));
-  expect(await isDeferred(newKeyIn(0))).toBe(true);
+  expect([await isDeferred(newKeyIn(0)), await isDeferred(deferred)]).toEqual([true, false]);
 
   await runInDurableObject(replicaStub(0, primary), (_, { storage }) => {
     const store = new SqliteStore(storage.sql);
@@ -86,6 +90,18 @@ it('a crawl outlasts hibernation, and ends if the shard wakes after a quiet minu
   await waitUntil(async () => (await endsOf(0)).length > 0);
   expect(await endsOf(0)).toEqual(['quiet']);
   expect(await isDeferred(newKeyIn(0))).toBe(false);
+});
+
+it('the journal keeps the newest 50,000 URLs across restarts', async () => {
+  await runInDurableObject(replicaStub(0, await primaryOf(0)), (_, { storage }) => {
+    const hashes = Array.from({ length: 2_000 * JOURNAL_BATCH }, (_, hash) => hash);
+    for (const part of [hashes.slice(0, 32_000), hashes.slice(32_000)]) {
+      const journal = new SqliteCrawlJournal(storage.sql);
+      journal.read();
+      while (part.length > 0) journal.append(part.splice(0, JOURNAL_BATCH));
+    }
+    expect(new SqliteCrawlJournal(storage.sql).read().join()).toBe(hashes.slice(-50_016).join());
+  });
 });
 
 it('after a failover the new primary stores at once, and the old one reports the end', async () => {

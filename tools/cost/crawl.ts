@@ -11,7 +11,7 @@ const STEADY_URLS = 100_000;
 /** Per URL. */
 export interface CrawlShares {
   readonly stored: number;
-  /** The rows that the detector writes. */
+  /** The rows that the detector and the journal write. */
   readonly rowsWritten: number;
 }
 
@@ -20,7 +20,9 @@ export function crawlSharesOf(rate: number, crawlThreshold: number): CrawlShares
   const urls = Math.floor(rate * FAILOVER_EVERY_S);
   if (urls === 0) return { stored: 1, rowsWritten: 0 };
   let saves = 0;
-  const admission = new Admission(new CrawlDetector({ save: () => saves++, started() {}, ended() {} }, null));
+  const save = () => saves++;
+  const detector = new CrawlDetector({ save, started() {}, ended() {} }, null);
+  const admission = new Admission(detector, { read: () => [], append: save });
   const random = seededRandom(1);
   let played = 0;
   let nowMs = 0;

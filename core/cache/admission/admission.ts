@@ -19,6 +19,19 @@ export interface UrlMiss {
   isRefill(): boolean;
 }
 
+/**
+ * Persists the URLs that a crawl has kept out. Without it, a shard that hibernates between the two passes of a cache
+ * warmer would take the second pass for more of the crawl.
+ */
+export interface CrawlJournal {
+  /** The most recent hashes, oldest first. It is called once, before the first `append`. */
+  read(): readonly number[];
+  append(urlHashes: readonly number[]): void;
+}
+
+/** URLs per `append`, which costs a row. */
+export const JOURNAL_BATCH = 32;
+
 const VERDICTS: Readonly<Record<Fate, Verdict>> = {
   known: 'store',
   stored: 'store',
@@ -30,24 +43,30 @@ const VERDICTS: Readonly<Record<Fate, Verdict>> = {
 /** How many new responses a URL's second request stands for. */
 const READS: Readonly<Partial<Record<Fate, number>>> = { watched: SAMPLE_ONE_IN, crawled: 1 };
 
-/** Every method is O(key). */
+/** Every method is O(key), apart from one read of the journal. */
 export class Admission {
   readonly #detector: CrawlDetector;
+  readonly #journal: CrawlJournal;
   readonly #missed = new MissedUrls();
+  /** Null until the journal has been read. */
+  #unjournaled: number[] | null = null;
 
-  constructor(detector: CrawlDetector) {
+  constructor(detector: CrawlDetector, journal: CrawlJournal) {
     this.#detector = detector;
+    this.#journal = journal;
   }
 
   /** Decides, and records the miss. */
   admit(miss: UrlMiss, nowMs: number): Verdict {
     const { key, requester, storesFromSecond, crawlThreshold } = miss;
     if (!storesFromSecond && crawlThreshold === 0) return 'store';
+    if (!storesFromSecond && this.#detector.isSuspicious(crawlThreshold)) this.#readJournal();
     const hash = urlHashOf(key);
     const earlier = this.#missed.fateOf(hash);
     if (earlier === undefined) {
       const fate = storesFromSecond ? 'deferred' : this.#countNew(hash, miss, nowMs);
       this.#missed.set(hash, fate, requester);
+      if (fate === 'crawled') this.#addToJournal(hash);
       return VERDICTS[fate];
     }
     if (this.#missed.isFirstRequester(hash, requester)) return VERDICTS[earlier];
@@ -59,7 +78,9 @@ export class Admission {
 
   /** True if a request for this URL would not be stored because of a crawl. Records nothing. */
   wouldDecline({ key, isRefill }: Pick<UrlMiss, 'key' | 'isRefill'>): boolean {
-    return this.#detector.isCrawl && this.#missed.fateOf(urlHashOf(key)) === undefined && !isRefill();
+    if (!this.#detector.isCrawl) return false;
+    this.#readJournal();
+    return this.#missed.fateOf(urlHashOf(key)) === undefined && !isRefill();
   }
 
   /** A stored response has served a request, on this replica or another. */
@@ -76,6 +97,21 @@ export class Admission {
     if (fate !== 'stored' && fate !== 'watched' && fate !== 'crawled') return;
     this.#detector.uncountNew();
     this.#missed.set(hash, 'known');
+  }
+
+  /** Only a shard that suspects a crawl pays for this. Returns the hashes that are still to be appended. */
+  #readJournal(): number[] {
+    if (this.#unjournaled === null) {
+      for (const hash of this.#journal.read())
+        if (this.#missed.fateOf(hash) === undefined) this.#missed.set(hash, 'crawled');
+      this.#unjournaled = [];
+    }
+    return this.#unjournaled;
+  }
+
+  #addToJournal(hash: number): void {
+    const unjournaled = this.#readJournal();
+    if (unjournaled.push(hash) === JOURNAL_BATCH) this.#journal.append(unjournaled.splice(0));
   }
 
   #countNew(hash: number, { crawlThreshold, isRefill }: UrlMiss, nowMs: number): Fate {

@@ -1,4 +1,4 @@
-// Remembers the URLs that recently missed, by hash, with the request that missed first. They are only in memory: losing
+// Remembers the URLs that recently missed, by hash, with the request that missed first. They are in memory: losing
 // one costs another fetch, while a row for each would cost what admission is meant to save. If two URLs share a hash,
 // the later one counts as requested before, and is stored at once.
 import { hashKey } from '../../sharding/key-hash.ts';
@@ -11,7 +11,7 @@ const FATES = ['known', 'stored', 'watched', 'crawled', 'deferred'] as const;
 export type Fate = (typeof FATES)[number];
 
 /** Two generations of this size take up to 2 MiB. */
-const GENERATION_SIZE = 50_000;
+export const GENERATION_SIZE = 50_000;
 const FATE_BITS = 3;
 const FATE_MASK = (1 << FATE_BITS) - 1;
 

@@ -13,7 +13,7 @@ const UNOBSERVED = { save() {}, started() {}, ended() {} };
 export function simulateWithCrawlDetection(trace: Trace, bytesMax: number, crawlThreshold: number): Misses {
   const { keys, requests, sizes } = trace;
   const cache = new SizedCache<true>(bytesMax, new RoundelPolicy());
-  const admission = new Admission(new CrawlDetector(UNOBSERVED, null));
+  const admission = new Admission(new CrawlDetector(UNOBSERVED, null), { read: () => [], append() {} });
   const counter = missCounter(trace);
   for (const [i, index] of requests.entries()) {
     const key = keys[index] as string;

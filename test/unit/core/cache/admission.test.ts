@@ -19,12 +19,15 @@ const THRESHOLD = 1_000;
 class Shard {
   readonly events: string[] = [];
   readonly admission: Admission;
+  readonly journal: number[];
+  journalReads = 0;
   saved: CrawlState | null;
   nowMs = 1_000_000;
   #requests = 0;
 
-  constructor(saved: CrawlState | null = null) {
+  constructor(saved: CrawlState | null = null, journal: number[] = []) {
     this.saved = saved;
+    this.journal = journal;
     const observer = {
       save: (state: CrawlState) => {
         this.saved = state;
@@ -32,7 +35,13 @@ class Shard {
       started: () => this.events.push('started'),
       ended: (cause: string) => this.events.push(cause),
     };
-    this.admission = new Admission(new CrawlDetector(observer, saved));
+    this.admission = new Admission(new CrawlDetector(observer, saved), {
+      read: () => {
+        this.journalReads++;
+        return journal;
+      },
+      append: (hashes) => journal.push(...hashes),
+    });
   }
 
   miss(key: string, more: Partial<UrlMiss> = {}): Verdict {
@@ -151,7 +160,36 @@ describe('during a crawl', () => {
   });
 });
 
+describe("a warmer's second pass", () => {
+  it.each([0, 2 * QUIET_MS])('is stored whole after a restart and a pause of %i ms', (pauseMs) => {
+    const first = new Shard();
+    const deferred: string[] = [];
+    first.crawl(4 * THRESHOLD, {}, (key, verdict) => verdict === 'crawl' && deferred.push(key));
+    const second = new Shard(first.saved, first.journal);
+    second.nowMs += pauseMs;
+    const deferredAgain = deferred.filter((key) => second.miss(key, { requester: 'second' }) === 'crawl');
+    expect([deferred.length, deferredAgain, second.journalReads]).toEqual([3 * THRESHOLD, [], 1]);
+  });
+
+  it('costs a shard without a crawl no read of the journal', () => {
+    const shard = new Shard();
+    shard.crawl(THRESHOLD / 20);
+    expect(shard.journalReads).toBe(0);
+    shard.crawl(THRESHOLD / 10);
+    expect(shard.journalReads).toBe(1);
+  });
+});
+
 describe('a crawl ends', () => {
+  it('if all new URLs are uncacheable', () => {
+    const shard = crawledShard();
+    shard.crawl(10 * STRIDE, {}, (key) => {
+      shard.admission.recordUncacheable(key);
+      shard.nowMs += QUIET_MS / STRIDE / 2;
+    });
+    expect(shard.events).toEqual(['quiet']);
+  });
+
   it.each([1, -1])('after a quiet minute, whichever way the clock moves: %d', (direction) => {
     const shard = crawledShard();
     shard.nowMs += direction * (QUIET_MS + 1);
