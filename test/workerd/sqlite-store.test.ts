@@ -473,7 +473,11 @@ describe('a store whose space runs out', () => {
       const parts = {
         chunk: store.chunk.bind(store),
         recordUse: store.recordUse.bind(store),
-        admission: new ShardAdmission(store, { shard: () => 0, record() {}, reportReads() {} }),
+        admission: new ShardAdmission(
+          store,
+          { read: () => [], append() {} },
+          { shard: () => 0, record() {}, reportReads() {} },
+        ),
       };
       return lookUpInside(this.replica, parts, { ...request, key, wantLease: true }, Date.now());
     }

@@ -9,7 +9,11 @@ import { type CallOptions, ShardCaller } from '../../../../worker/shards/shard-c
 import { holdOf } from '../../../../worker/shards/transfer.ts';
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+afterEach(() => {
+  // Restored later, a spy on a fake timer would put that timer back for the files that follow.
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+});
 
 const GROUP = {
   shard: 0,
@@ -128,7 +132,6 @@ it('sets about one timer a second for each of 2,000 waiting lookups', async () =
   const { shed, bypass } = await run(2_000, 10_000);
   expect([shed, bypass]).toEqual([[], []]);
   expect(timers.mock.calls.length).toBeLessThan(2_000 * 10);
-  timers.mockRestore();
 });
 
 it('takes the late reply to an attempt at once, while the next replica is silent', async () => {
