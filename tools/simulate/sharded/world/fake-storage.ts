@@ -33,6 +33,8 @@ export class ShardAdmission {
   check(): void {}
 }
 
+export class SqliteCrawlJournal {}
+
 export class RegistrationRecord {
   readonly #at = ReplicaActor.current.at;
 
