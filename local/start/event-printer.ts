@@ -1,5 +1,6 @@
 // Prints the edge's events to the terminal as they happen: one line each with a clock time, on stderr.
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { EventTail } from '../../core/status/event-tail.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { clause } from '../../core/text/sentences.ts';
@@ -31,9 +32,12 @@ export class EventPrinter {
     this.#api = clientOf(options.control);
   }
 
-  /** Polls until the process ends. The timers do not keep it alive. */
-  start(): void {
-    void this.poll();
+  /**
+   * Polls until the process ends. The timers do not keep it alive. Resolves when the first poll has set the starting
+   * point, or is overdue.
+   */
+  async start(): Promise<void> {
+    await Promise.race([this.poll(), sleep(POLL_INTERVAL_MS, undefined, { ref: false })]);
     setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
     setTimeout(() => void this.printOpenProblems(Date.now()), OPEN_PROBLEMS_DELAY_MS).unref();
   }

@@ -216,6 +216,14 @@ async function start(options: StartOptions): Promise<void> {
       '--backups stays empty until the configuration enables backups: add "backup": {"everyHours": 24, "keep": 7}',
     );
   }
+  // Before the address is announced, or a change made at once would count as history and not be printed.
+  await new EventPrinter({
+    control,
+    log: (line) => {
+      if (!ending) log(line);
+    },
+    hint: `roundel: for details and next steps, run ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
+  }).start();
   const url = publicUrl(edge, options.host);
   // The CLI finds the local server by this file.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
@@ -223,13 +231,6 @@ async function start(options: StartOptions): Promise<void> {
   // If the access log goes to stdout, nothing else may.
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);
-  new EventPrinter({
-    control,
-    log: (line) => {
-      if (!ending) log(line);
-    },
-    hint: `roundel: for details and next steps, run ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
-  }).start();
   // Node would write its compile cache only at an orderly exit. Node 20 has none.
   module.flushCompileCache?.();
 }
