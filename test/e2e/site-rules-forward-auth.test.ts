@@ -87,6 +87,7 @@ beforeAll(async () => {
         socket: pool(auth.url, { ...patient, passHost: true }),
         hasty: pool(auth.url, { ...patient, timeouts: { attemptMs: 200 } }),
         impatient: pool(auth.url, { ...patient, timeouts: { idleMs: 200 } }),
+        unhurried: pool(auth.url, { ...patient, timeouts: { idleMs: 3_600_000, totalMs: 3_600_000 } }),
         dead: pool(await closedUrl(), patient),
         empty: { backends: [] },
       },
@@ -94,7 +95,7 @@ beforeAll(async () => {
       routeDefaults: { pool: 'app' },
       routes: [
         route('app'),
-        ...['socket', 'hasty', 'impatient', 'dead', 'empty'].map(asking),
+        ...['socket', 'hasty', 'impatient', 'unhurried', 'dead', 'empty'].map(asking),
         route('lax', { cache: { ...cache, shareWithCredentials: true, defaultTtlSeconds: 600 } }),
         route('roles', {
           forwardAuth: { ...forwardAuth, copyHeaders: ['X-Role'] },
@@ -254,8 +255,10 @@ describe('a denial', () => {
   it('has at most 64 KiB of body, and none if that stalls', async () => {
     for (const path of ['/app/x', '/socket/x'])
       expect(await page(path, undefined, { headers: { 'x-act': 'long' } })).toHaveLength(65_536);
-    const stalled = await send('/impatient/x', undefined, { headers: { 'x-act': 'stall' } });
-    expect([stalled.status, stalled.body.length]).toEqual([403, 0]);
+    for (const path of ['/impatient/x', '/unhurried/x']) {
+      const stalled = await send(path, undefined, { headers: { 'x-act': 'stall' } });
+      expect([stalled.status, stalled.body.length]).toEqual([403, 0]);
+    }
   });
 
   it('is replaced by an error page', async () => {

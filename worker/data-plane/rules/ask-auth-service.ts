@@ -68,6 +68,8 @@ export function skipAuthBody({ executionCtx }: RequestContext, result: OriginRes
 }
 
 const READ_BYTES = 4_096;
+/** A denied client gets no headers until then. */
+const BODY_TIMEOUT_MS = 3_000;
 
 /**
  * Reads up to `DENIAL_BYTES_MAX` and ends the attempt. Returns null if there is no body that a client could use: the
@@ -95,7 +97,7 @@ export async function readAuthBody({
     return 'read';
   };
   const { timeouts } = pool.config;
-  const limitMs = Math.min(idleLimitMs(timeouts), timeouts.totalMs);
+  const limitMs = Math.min(idleLimitMs(timeouts), timeouts.totalMs, BODY_TIMEOUT_MS);
   const reading = read().catch(() => 'broken' as const);
   const end = (await within(reading, limitMs)) ?? 'silent';
   discard(reader);
