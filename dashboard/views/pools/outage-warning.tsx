@@ -5,6 +5,7 @@ import { useFeed, useNow } from '../../api/hooks.ts';
 import { stateOf } from '../../parts/backend-rows.ts';
 import { ownValue } from '../../plots/series.ts';
 import { outageOf } from './consequences.ts';
+import { withDiscovered } from './discovery.tsx';
 
 export interface OutageWarningProps {
   readonly name: string;
@@ -19,7 +20,7 @@ export function OutageWarning({ name, before, after }: OutageWarningProps) {
   const down = Object.entries(backends)
     .filter(([, seen]) => ['unhealthy', 'ejected'].includes(stateOf(seen, false, nowMs)))
     .map(([id]) => id);
-  const text = outageOf(before, after, new Set(down));
+  const text = outageOf(withDiscovered(before, backends), withDiscovered(after, backends), new Set(down));
   if (text === null) return null;
   return (
     <p class="bad" role="alert">
