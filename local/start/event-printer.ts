@@ -1,9 +1,9 @@
 // Prints the edge's events to the terminal as they happen: one line each with a clock time, on stderr.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EventTail } from '../../core/status/event-tail.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { clause } from '../../core/text/sentences.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { ApiClient, Reply } from '../../worker/api/client.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
 
@@ -37,7 +37,7 @@ export class EventPrinter {
    * point, or is overdue.
    */
   async start(): Promise<void> {
-    await Promise.race([this.poll(), sleep(POLL_INTERVAL_MS, undefined, { ref: false })]);
+    await within(this.poll(), POLL_INTERVAL_MS);
     setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
     setTimeout(() => void this.printOpenProblems(Date.now()), OPEN_PROBLEMS_DELAY_MS).unref();
   }
