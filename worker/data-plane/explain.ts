@@ -211,8 +211,9 @@ async function explainCache(
       });
       return toCacheResult(lookup, key);
     };
-    result = await lookUp(route.cache.consistency);
-    if (result.type === 'forward' && result.reason === 'uri-miss') {
+    const { consistency } = route.cache;
+    result = await lookUp(consistency);
+    if (consistency !== 'linearizable' && result.type === 'forward' && result.reason === 'uri-miss') {
       // A real miss goes on to the primary too, and only the primary knows of a crawl.
       const atPrimary = await lookUp('linearizable');
       if (atPrimary.type !== 'bypass') result = atPrimary;
