@@ -207,7 +207,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'a response that varies by cookie is offered to a client with another cookie',
     `${C}storing/offer-variants.ts`,
-    "if (stored.vary.some(([name]) => name === 'cookie' || name === 'authorization')) return false;",
+    'if (stored.vary.some(([name]) => personal.includes(name))) return false;',
     '',
   ),
   mutant(

@@ -1,7 +1,11 @@
-// The simulator's deliberate bugs must match the present code.
+// The deliberate bugs of the simulator and of the slow tests must match the present code.
 import { describe, expect, it } from 'vitest';
-import { MUTANTS } from '../../../../tools/simulate/mutants/all.ts';
+import { MUTANTS as SIMULATOR_MUTANTS } from '../../../../tools/simulate/mutants/all.ts';
 import { checkMutant, mutate } from '../../../../tools/simulate/mutants/plant.ts';
+import { CACHE_MUTANTS } from '../../../conformance/mutants/cache-mutants.ts';
+import { SNAPSHOT_MUTANTS } from '../../../simulation/snapshots/mutants.ts';
+
+const MUTANTS = [...SIMULATOR_MUTANTS, ...CACHE_MUTANTS, ...SNAPSHOT_MUTANTS];
 
 describe('mutants', () => {
   it.each(MUTANTS.map((mutant) => ({ name: mutant.name, mutant })))(
