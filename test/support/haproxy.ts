@@ -10,6 +10,8 @@ import { waitUntil } from './wait-until.ts';
 
 export interface Haproxy {
   readonly url: string;
+  /** What `log stdout` has written so far. */
+  output(): string;
   stop(): Promise<void>;
 }
 
@@ -36,7 +38,11 @@ export async function startHaproxy(upstream: string, directives: string): Promis
   writeFileSync(join(folder, 'haproxy.cfg'), `${lines.join('\n')}\n`);
   const child = spawn(program, ['-db', '-f', 'haproxy.cfg'], {
     cwd: folder,
-    stdio: ['ignore', 'ignore', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  let output = '';
+  child.stdout.on('data', (data) => {
+    output += data;
   });
   await once(child, 'spawn');
   const stderr = child.stderr.toArray();
@@ -47,7 +53,7 @@ export async function startHaproxy(upstream: string, directives: string): Promis
   };
   const url = `http://${address}`;
   await waitUntil(async () => child.exitCode !== null || (await fetch(url + monitor, { method: 'HEAD' })).ok);
-  if (child.exitCode === null) return { url, stop };
+  if (child.exitCode === null) return { url, output: () => output, stop };
   await stop();
   const log = (await stderr).join('');
   if (log.includes('Address already in use')) return startHaproxy(upstream, directives);

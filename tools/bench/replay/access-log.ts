@@ -1,11 +1,12 @@
-// Reads access logs: the common log format, JSON objects (one per line or in a list), or the W3C's format, as the
-// server wrote them or wrapped by syslog or a container. Each line may have a different format.
+// Reads access logs: the common log format, HAProxy's, JSON objects (one per line or in a list), or the W3C's format,
+// as the server wrote them or wrapped by syslog or a container. Each line may have a different format.
 import { visit } from 'jsonc-parser';
 import type { Fields } from '../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../core/http/url/target.ts';
 import { targetProblem } from '../../../core/http/url/target-messages.ts';
 import { InputError } from '../support/input-error.ts';
 import { ofCommon } from './common-log.ts';
+import { ofHaproxy } from './haproxy-log.ts';
 import { ofJsonText, ofObject } from './json-log.ts';
 import { unwrapped } from './log-wrappers.ts';
 import type { OwnLine, RawRequest, ReadLine, Scheme } from './raw-request.ts';
@@ -116,7 +117,9 @@ function* entriesOf(text: string): Generator<Entry, void, void> {
 
 function readLine(line: string): ReadLine {
   const own = line.startsWith('{') ? line : unwrapped(line);
-  return own.startsWith('{') ? ofJsonText(own.replace(/,$/, ''), readLine) : ofCommon(own);
+  if (own.startsWith('{')) return ofJsonText(own.replace(/,$/, ''), readLine);
+  const read = ofHaproxy(own);
+  return read === undefined ? ofCommon(own) : read;
 }
 
 function accept(

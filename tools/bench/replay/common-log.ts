@@ -10,11 +10,13 @@ const HOST = /^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$/;
 
 export function ofCommon(line: string): ReadLine {
   const match = LINE.exec(line);
-  if (!match) return 'is neither in the common log format nor a JSON object';
+  if (!match) return 'is neither in the common or HAProxy log format nor a JSON object';
   const [, front = '', time = '', request = '', status = '', bytes = '', referer = '-', agent = '-'] = match;
   const parts = REQUEST_LINE.exec(request);
   if (!parts) return null;
-  const fields = Object.entries({ referer, 'user-agent': agent }).filter(([, value]) => value !== '-');
+  const fields = Object.entries({ referer, 'user-agent': agent }).filter(
+    ([, value]) => value !== '-' && value !== '',
+  );
   return {
     ...whoIn(front),
     scheme: null,

@@ -13,6 +13,8 @@ const WRAPPERS = [
   // syslog by RFC 3164, and journald's output: machine and program.
   `(?:<\\d{1,3}>)?${DAY_AND_TIME} (?:\\S+ )?[^\\s:[\\]]+(?:\\[\\d+\\])?: `,
   `${DAY_AND_TIME} `,
+  // The priority alone, for systemd.
+  '<\\d{1,3}>',
 ].map((pattern) => new RegExp(`^${pattern}`));
 
 /** The members that contain the logged line in another program's JSON. */

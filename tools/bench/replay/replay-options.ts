@@ -28,7 +28,7 @@ export function addReplayOptions(command: Command): void {
     .option('--config <file>', 'the configuration to replay the log against')
     .option(
       '--access-log <file>',
-      'in the common or combined log format, as JSON, or from CloudFront or IIS; plain or gzip',
+      'in the common or combined log format, as JSON, or from HAProxy, CloudFront or IIS; plain or gzip',
     )
     .option('--against <file>', 'a second configuration: shows how many keys would move')
     .option('--host <name>', `host for log lines without one (default: ${DEFAULT_HOST})`)

@@ -92,7 +92,7 @@ describe('an access log', () => {
     expect(read(...nine, 'broken')).toHaveLength(10);
     expect(read(...nine, 'broken').at(-1)).toEqual({
       line: 10,
-      reason: 'it is neither in the common log format nor a JSON object: "broken"',
+      reason: 'it is neither in the common or HAProxy log format nor a JSON object: "broken"',
     });
     expect(() => read(...nine, 'broken', '{')).toThrow('line 10 is neither');
     expect(() => read(...nine, 'broken', '{')).toThrow('2 of its 11 lines cannot be read');
@@ -188,7 +188,7 @@ describe('an access log', () => {
   });
 
   it.each([
-    ['broken', 'line 2 is neither in the common log format nor a JSON object: "broken"'],
+    ['broken', 'line 2 is neither in the common or HAProxy log format nor a JSON object: "broken"'],
     ['{"url":', 'line 2 is not JSON'],
     ['{"status":200}', 'line 2 has no "url"'],
     ['{"url":"/","status":"fine"}', 'line 2 has a "status" that is none'],
