@@ -160,6 +160,7 @@ async function startProcesses(
       wrangler: { ...wrangler, compatibilityFlags },
       preventEviction: options.preventEviction,
       objectsFolder: state.objectsFolder,
+      slicesFolder: state.slicesFolder,
       variables: Object.keys(variables),
       network: options.network,
       backupsSocket: options.backupsSocket,

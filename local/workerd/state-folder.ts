@@ -23,6 +23,7 @@ import { checkToken } from './worker-settings.ts';
 export interface StateFolder {
   readonly path: string;
   readonly objectsFolder: string;
+  readonly slicesFolder: string;
   readonly configFile: string;
   /** Holds the lock; null after `release`, and where the system has no locks. */
   readonly lockFd: number | null;
@@ -58,6 +59,7 @@ export async function openStateFolder(
 ): Promise<StateFolder> {
   const pidFilePath = join(path, 'running.json');
   const objectsFolder = join(path, 'objects');
+  const slicesFolder = join(path, 'slices');
   const configFile = join(path, 'workerd.capnp');
   let lockFd: number | null = null;
   const unlock = () => {
@@ -75,6 +77,7 @@ export async function openStateFolder(
   };
   try {
     makeFolder(objectsFolder);
+    makeFolder(slicesFolder);
     const lock = await acquire(pidFilePath, configFile);
     if (lock.type === 'locked') lockFd = lock.fd;
     else
@@ -92,6 +95,7 @@ export async function openStateFolder(
   return {
     path,
     objectsFolder,
+    slicesFolder,
     configFile,
     adminToken: () => readOrCreateToken(join(path, 'admin-token')),
     get lockFd() {

@@ -31,6 +31,8 @@ export interface WorkerdConfigInput {
   readonly redisAddress?: string | undefined;
   /** Absolute folder of the Durable Objects' storage. */
   readonly objectsFolder: string;
+  /** Absolute folder of the slices of large responses. Without it, they are not cached. */
+  readonly slicesFolder?: string | undefined;
   /** Folder in which the configuration will lie: module files are named relative to it. */
   readonly configFolder: string;
   /** Names of environment variables that become bindings of the same name. */
@@ -89,6 +91,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     multiProcess,
     backupsSocket,
     diskAddress,
+    slicesFolder,
     connections,
     network = (): EdgeNetwork => ({}),
   } = input;
@@ -119,6 +122,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
+    ...(slicesFolder ? ['(name = "SLICE_FOLDER", service = "slices")'] : []),
     ...(network(edge).bindings ?? []),
     ...(multiProcess && multiProcess.otherSockets.length > 0 ? [othersBinding(multiProcess)] : []),
   ];
@@ -174,6 +178,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
     ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
+    ...(slicesFolder ? [`(name = "slices", disk = (path = ${text(slicesFolder)}, writable = true))`] : []),
     ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];
   const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;

@@ -19,7 +19,7 @@ export interface MiniflareWorker {
   /** Its wrangler.toml, relative to the repository. */
   readonly config: string;
   readonly variables: Readonly<Record<string, string>>;
-  /** Names of R2 bindings. */
+  /** Names of R2 bindings. Default: the one for slices. */
   readonly buckets?: readonly string[];
   /** Other Workers by the name of their service binding: the text of one module each. */
   readonly services?: Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ export async function bundleOnMiniflare(
   { folder, modules }: Pick<Bundle, 'folder' | 'modules'>,
   config: string,
   variables: Readonly<Record<string, string>>,
-  buckets: readonly string[] = [],
+  buckets: readonly string[] = ['ROUNDEL_SLICES'],
   services: Readonly<Record<string, string>> = {},
 ): Promise<OnMiniflare> {
   const wrangler = readWranglerConfig(config);

@@ -8,6 +8,8 @@ export interface Env {
   TELEMETRY: DurableObjectNamespace;
   /** Receives the backups that `backup` in the configuration schedules. */
   ROUNDEL_BACKUPS?: R2Bucket;
+  /** Holds the slices of large responses (`cache.maxSlicedBytes` of a route). */
+  ROUNDEL_SLICES?: R2Bucket;
 
   /** Without it the control plane is closed. */
   ROUNDEL_ADMIN_TOKEN?: string;

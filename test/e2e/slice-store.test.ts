@@ -1,0 +1,131 @@
+// One contract for both slice stores: R2 on miniflare, and workerd's disk service in the state directory.
+import { createHash } from 'node:crypto';
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { onMiniflare } from '../support/on-miniflare.ts';
+import { startProduct } from '../support/product.ts';
+import { SLICES_ENTRY, type SliceCalls, sliceCalls } from '../support/slice-calls.ts';
+
+const SLICE = 4 * 1024 * 1024;
+const bytesOf = (seed: string, outputLength = SLICE) =>
+  createHash('shake128', { outputLength }).update(seed).digest();
+
+interface Subject extends SliceCalls {
+  /** Changes what is stored behind the store's back, and leaves its checksum as it is. */
+  damage(name: string, change: (stored: Buffer) => Buffer): Promise<void>;
+  copy(from: string, to: string): Promise<void>;
+  remove(name: string): Promise<void>;
+  stop(): Promise<void>;
+}
+
+async function onDisk(): Promise<Subject & { folder: string }> {
+  const product = await startProduct({ entry: SLICES_ENTRY });
+  const folder = join(product.stateDir, 'slices');
+  const read = (name: string) => readFileSync(join(folder, name));
+  return {
+    ...sliceCalls(product.url),
+    folder,
+    damage: async (name, change) => writeFileSync(join(folder, name), change(read(name))),
+    copy: async (from, to) => writeFileSync(join(folder, to), read(from)),
+    remove: async (name) => rmSync(join(folder, name)),
+    stop: product.stop,
+  };
+}
+
+async function onR2(): Promise<Subject> {
+  const edge = await onMiniflare({ entry: SLICES_ENTRY, config: 'wrangler.toml', variables: {} });
+  const bucket = await edge.runtime.getR2Bucket('ROUNDEL_SLICES');
+  const rewrite = async (from: string, to: string, change = (stored: Buffer) => stored) => {
+    const object = await bucket.get(from);
+    if (object === null) throw new Error(`${from} is not in the bucket`);
+    const bytes = new Uint8Array(change(Buffer.from(await object.arrayBuffer())));
+    await bucket.put(to, bytes, { customMetadata: { ...object.customMetadata } });
+  };
+  return {
+    ...sliceCalls(edge.url),
+    damage: (name, change) => rewrite(name, name, change),
+    copy: rewrite,
+    remove: (name) => bucket.delete(name),
+    stop: edge.stop,
+  };
+}
+
+const flip = (at: number) => (stored: Buffer) => stored.fill((stored.at(at) ?? 0) ^ 1, at, at + 1);
+const DAMAGE: Record<string, (stored: Buffer) => Buffer> = {
+  'first-bit': flip(0),
+  'last-bit': flip(SLICE - 1),
+  'zeroed-page': (stored) => stored.fill(0, 8192, 12288),
+  'all-zeros': (stored) => stored.fill(0),
+  truncated: (stored) => stored.subarray(0, -1),
+  emptied: (stored) => stored.subarray(0, 0),
+  extended: (stored) => Buffer.concat([stored, Buffer.of(0)]),
+};
+
+describe.each([
+  ['disk', onDisk],
+  ['R2', onR2],
+])('the slice store on %s', (_, start) => {
+  let store: Subject;
+  beforeAll(async () => {
+    store = await start();
+    return store.stop;
+  });
+  const holds = async (name: string, bytes: Buffer) => (await store.get(name, bytes.length))?.equals(bytes);
+
+  it.each([1, 70_001, SLICE])('returns a slice of %i bytes, and only for that length', async (length) => {
+    const [name, bytes] = [`sizes/${length}`, bytesOf('sizes', length)];
+    expect(await holds(name, bytes)).toBeUndefined();
+    await store.put(name, bytes);
+    expect(await holds(name, bytes)).toBe(true);
+    for (const other of [length - 1, length + 1]) expect(await store.get(name, other)).toBeUndefined();
+    await store.remove(name);
+    expect(await holds(name, bytes)).toBeUndefined();
+  });
+
+  it.each(Object.entries(DAMAGE))('misses a damaged slice until it is replaced: %s', async (kind, change) => {
+    const [name, bytes] = [`${kind}/0`, bytesOf(kind)];
+    await store.put(name, bytes);
+    await store.damage(name, change);
+    expect(await holds(name, bytes)).toBeUndefined();
+    await store.put(name, bytes);
+    expect(await holds(name, bytes)).toBe(true);
+  });
+
+  it.each(['one/1', 'other/0'])('misses %s if it holds the intact content of another slice', async (name) => {
+    await store.put('one/0', bytesOf('one/0', 100));
+    await store.put(name, bytesOf(name, 100));
+    await store.copy('one/0', name);
+    expect(await store.get(name, 100)).toBeUndefined();
+    expect(await holds('one/0', bytesOf('one/0', 100))).toBe(true);
+  });
+
+  it('keeps a slice readable while it is written again', async () => {
+    const bytes = bytesOf('again');
+    await store.put('again/0', bytes);
+    const rounds = [1, 2, 3].map(() => Promise.all([store.put('again/0', bytes), holds('again/0', bytes)]));
+    expect((await Promise.all(rounds)).map(([, isHeld]) => isHeld)).toEqual([true, true, true]);
+  });
+});
+
+describe('the folder of slices', () => {
+  let store: Awaited<ReturnType<typeof onDisk>>;
+  beforeAll(async () => {
+    store = await onDisk();
+  });
+  afterAll(() => store.stop());
+
+  it('is private', () => expect(statSync(store.folder).mode & 0o777).toBe(0o700));
+
+  it('rejects a slice that cannot be written', async () => {
+    writeFileSync(join(store.folder, 'blocked'), '');
+    await expect(store.put('blocked/0', bytesOf('blocked'))).rejects.toThrow('503');
+  });
+});
+
+it('is no store without a binding, or with a variable of its name', async ({ onTestFinished }) => {
+  const variables = { ROUNDEL_SLICES: 'slices' };
+  const edge = await onMiniflare({ entry: SLICES_ENTRY, config: 'wrangler.toml', variables, buckets: [] });
+  onTestFinished(edge.stop);
+  await expect(sliceCalls(edge.url).get('any/0', 1)).rejects.toThrow('501');
+});

@@ -1,0 +1,77 @@
+// Where the slices of large responses are kept: an R2 bucket or, self-hosted, a folder behind workerd's disk service.
+// Either may lose or damage any slice, so each is stored with a checksum of its name and bytes.
+
+export interface SliceStoreEnv {
+  readonly ROUNDEL_SLICES?: R2Bucket;
+  /** workerd's disk service for `slices` in the state directory. */
+  readonly SLICE_FOLDER?: Fetcher;
+}
+
+export interface SliceStore {
+  /** The whole slice, verified; undefined if it is lost, has another length or is corrupt. Rejects if the store is down. */
+  get(name: string, length: number): Promise<Uint8Array | undefined>;
+  /** Rejects if the store is full or down. */
+  put(name: string, bytes: Uint8Array): Promise<void>;
+}
+
+const CHECKSUM_BYTES = 4;
+
+/** Returns undefined without a binding. */
+export function sliceStoreOf({
+  ROUNDEL_SLICES: bucket,
+  SLICE_FOLDER: folder,
+}: SliceStoreEnv): SliceStore | undefined {
+  // A plain variable with that name is not a bucket.
+  if (typeof bucket?.createMultipartUpload === 'function') return inBucket(bucket);
+  return typeof folder?.fetch === 'function' ? inFolder(folder) : undefined;
+}
+
+function inBucket(bucket: R2Bucket): SliceStore {
+  return {
+    async get(name, length) {
+      const object = await bucket.get(name);
+      if (object?.size !== length) return void (await object?.body.cancel());
+      const bytes = new Uint8Array(await object.arrayBuffer());
+      return object.customMetadata?.crc32 === String(await checksumOf(name, bytes)) ? bytes : undefined;
+    },
+    async put(name, bytes) {
+      await bucket.put(name, bytes, { customMetadata: { crc32: String(await checksumOf(name, bytes)) } });
+    },
+  };
+}
+
+/** A file is the slice followed by its checksum. The service replaces files atomically, but does not sync them. */
+function inFolder(folder: Fetcher): SliceStore {
+  return {
+    async get(name, length) {
+      const response = await folder.fetch(`http://slices/${name}`);
+      if (!response.ok || Number(response.headers.get('Content-Length')) !== length + CHECKSUM_BYTES)
+        return void (await response.body?.cancel());
+      const file = await response.arrayBuffer();
+      const bytes = new Uint8Array(file, 0, length);
+      return new DataView(file).getUint32(length) === (await checksumOf(name, bytes)) ? bytes : undefined;
+    },
+    async put(name, bytes) {
+      const checksum = new DataView(new ArrayBuffer(CHECKSUM_BYTES));
+      checksum.setUint32(0, await checksumOf(name, bytes));
+      // A stream joins the two without a copy of the slice.
+      const body = new ReadableStream({
+        start(controller) {
+          controller.enqueue(bytes);
+          controller.enqueue(new Uint8Array(checksum.buffer));
+          controller.close();
+        },
+      });
+      const { ok, status } = await folder.fetch(`http://slices/${name}`, { method: 'PUT', body });
+      if (!ok) throw new Error(`the folder of slices answered ${status}`);
+    },
+  };
+}
+
+/** It covers the name, so that the intact file of another slice does not pass. */
+async function checksumOf(name: string, bytes: Uint8Array): Promise<number> {
+  const stream = new crypto.DigestStream('crc32');
+  const writer = stream.getWriter();
+  await Promise.all([writer.write(new TextEncoder().encode(name)), writer.write(bytes), writer.close()]);
+  return new DataView(await stream.digest).getUint32(0);
+}
