@@ -2,6 +2,7 @@
 // facts. They are this replica's own, and not replicated.
 import { type CrawlJournal, JOURNAL_BATCH } from '../../core/cache/admission/admission.ts';
 import { GENERATION_SIZE } from '../../core/cache/admission/missed-urls.ts';
+import { writeFact } from './fact-table.ts';
 
 const BATCHES_MAX = Math.ceil(GENERATION_SIZE / JOURNAL_BATCH);
 
@@ -27,8 +28,8 @@ export class SqliteCrawlJournal implements CrawlJournal {
 
   append(urlHashes: readonly number[]): void {
     this.#sequence += 1;
-    this.#sql.exec(
-      'INSERT INTO facts VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value',
+    writeFact(
+      this.#sql,
       `crawled-${this.#sequence % BATCHES_MAX}`,
       JSON.stringify([this.#sequence, ...urlHashes] satisfies Batch),
     );

@@ -28,6 +28,7 @@ import { ChunkTable } from './chunk-table.ts';
 import { DedupeTable } from './dedupe-table.ts';
 import { kvEntriesAfter, kvEntriesFrom } from './entries-after.ts';
 import { EvictionRanks, RANKED_ROWS_MAX, type RankedRow } from './eviction-ranks.ts';
+import { readFact, writeFact } from './fact-table.ts';
 import { type HeadRow, headFromRow } from './head-row.ts';
 import { InvalidationTable } from './invalidation-table.ts';
 import { LogTable } from './log-table.ts';
@@ -73,17 +74,17 @@ export class SqliteStore implements ReplicaStore {
   head(): DurableHead | null {
     const row = this.#sql.exec<HeadRow>('SELECT * FROM head').toArray()[0];
     if (row === undefined) return null;
-    const isInstalling = this.#fact('installing') !== null;
-    const forsaken = Number(this.#fact('forsaken') ?? 0);
-    const aheadMs = Number(this.#fact('aheadMs') ?? 0);
-    const timedFrom = Number(this.#fact('timedFrom') ?? 0);
-    const etagLeadMs = Number(this.#fact('etagLeadMs') ?? 0);
+    const isInstalling = readFact(this.#sql, 'installing') !== null;
+    const forsaken = Number(readFact(this.#sql, 'forsaken') ?? 0);
+    const aheadMs = Number(readFact(this.#sql, 'aheadMs') ?? 0);
+    const timedFrom = Number(readFact(this.#sql, 'timedFrom') ?? 0);
+    const etagLeadMs = Number(readFact(this.#sql, 'etagLeadMs') ?? 0);
     const head = headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs, timedFrom });
     return etagLeadMs > 0 ? { ...head, etagLeadMs } : head;
   }
 
   maintenance(): MaintenanceRecord | null {
-    return JSON.parse(this.#fact('upkeep') ?? 'null');
+    return JSON.parse(readFact(this.#sql, 'upkeep') ?? 'null');
   }
 
   snapshotPart(after: string | null, bytesMax: number): { writes: Write[]; to: string | null } {
@@ -204,11 +205,11 @@ export class SqliteStore implements ReplicaStore {
 
   /** This replica's own, and not replicated. */
   crawlState(): CrawlState | null {
-    return JSON.parse(this.#fact('crawl') ?? 'null');
+    return JSON.parse(readFact(this.#sql, 'crawl') ?? 'null');
   }
 
   saveCrawlState(state: CrawlState): void {
-    this.#setFact('crawl', JSON.stringify(state));
+    writeFact(this.#sql, 'crawl', JSON.stringify(state));
   }
 
   evictableEntries(limit: number): RowHead[] {
@@ -307,13 +308,13 @@ export class SqliteStore implements ReplicaStore {
         this.#sql.exec("INSERT INTO facts VALUES ('installing', '') ON CONFLICT DO NOTHING");
         break;
       case 'forsaken':
-        this.#setFact('forsaken', write.incarnation);
+        writeFact(this.#sql, 'forsaken', write.incarnation);
         break;
       case 'ahead':
-        this.#setFact('aheadMs', write.aheadMs);
+        writeFact(this.#sql, 'aheadMs', write.aheadMs);
         break;
       case 'upkeep':
-        this.#setFact('upkeep', JSON.stringify(write.upkeep));
+        writeFact(this.#sql, 'upkeep', JSON.stringify(write.upkeep));
         break;
       case 'replaceRange':
         clearSnapshotRange(this.#sql, write.after, write.to);
@@ -357,19 +358,6 @@ export class SqliteStore implements ReplicaStore {
     return new EvictionRanks((after, limit) => this.#rows.httpRowsAfter(after, limit));
   }
 
-  #fact(name: string): string | null {
-    const found = this.#sql.exec<{ value: string }>('SELECT value FROM facts WHERE name = ?', name).toArray();
-    return found[0]?.value ?? null;
-  }
-
-  #setFact(name: string, value: number | string): void {
-    this.#sql.exec(
-      'INSERT INTO facts VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value',
-      name,
-      String(value),
-    );
-  }
-
   #writeIdentity({ identity }: Extract<Write, { type: 'identity' }>): void {
     const { groupId, shard, memberId, memberCount, incarnation, epoch } = identity;
     this.#sql.exec(
@@ -388,10 +376,11 @@ export class SqliteStore implements ReplicaStore {
 
   #writeApplied(head: AppliedHead): void {
     this.#httpBytes = head.httpBytes;
-    if (head.timedFrom !== Number(this.#fact('timedFrom') ?? 0)) this.#setFact('timedFrom', head.timedFrom);
+    if (head.timedFrom !== Number(readFact(this.#sql, 'timedFrom') ?? 0))
+      writeFact(this.#sql, 'timedFrom', head.timedFrom);
     const { etagLeadMs } = head;
-    if (etagLeadMs && etagLeadMs !== Number(this.#fact('etagLeadMs')))
-      this.#setFact('etagLeadMs', etagLeadMs);
+    if (etagLeadMs && etagLeadMs !== Number(readFact(this.#sql, 'etagLeadMs')))
+      writeFact(this.#sql, 'etagLeadMs', etagLeadMs);
     this.#sql.exec(
       `UPDATE head SET "commit" = ?, applied = ?, appliedT = ?, fillFloorView = ?, fillFloorOp = ?,
          fillMarkView = ?, fillMarkOp = ?, fillMarkT = ?, httpBytes = ?, kvBytes = ?, kvKeptBytes = ?, entries = ?,
