@@ -2,6 +2,7 @@
 // Node's own `SourceMap` would take 90 MB for it.
 import { readFileSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
+import { decode, type SourceMapSegment } from '@jridgewell/sourcemap-codec';
 import { repository } from '../support/repository.ts';
 
 /** Lines and columns count from 1, as in stack traces. */
@@ -28,7 +29,7 @@ export function readSourceMap(file: string): BundleSources {
   const paths = sources.map((source) =>
     relative(repository, resolve(dirname(file), source)).replaceAll('\\', '/'),
   );
-  const lines = decode(mappings);
+  const lines = decode(mappings).map(pack);
   return {
     paths,
     positionOf(line, column) {
@@ -45,7 +46,6 @@ export function readSourceMap(file: string): BundleSources {
 /** A segment is its column in the bundle, then the number of its source, and the line and column there. All count from 0. */
 const FIELDS = 4;
 const NO_SOURCE = -1;
-const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 /** The last segment that begins at or before the column; empty if there is none. */
 function segmentAt(segments: Int32Array, column: number): Int32Array {
@@ -58,37 +58,10 @@ function segmentAt(segments: Int32Array, column: number): Int32Array {
   return segments.subarray(Math.max(0, low - 1) * FIELDS, low * FIELDS);
 }
 
-/** ECMA-426, "Mappings structure": the segments of each line of the bundle. Each field is a difference from the one before. */
-function decode(mappings: string): Int32Array[] {
-  const fields = new Int32Array(FIELDS);
-  return mappings.split(';').map((line) => {
-    const texts = line === '' ? [] : line.split(',');
-    const segments = new Int32Array(texts.length * FIELDS);
-    fields[0] = 0;
-    for (const [i, text] of texts.entries()) {
-      const differences = numbersIn(text);
-      for (let field = 0; field < FIELDS; field++)
-        fields[field] = (fields[field] ?? 0) + (differences[field] ?? 0);
-      segments.set(fields, i * FIELDS);
-      if (differences.length === 1) segments[i * FIELDS + 1] = NO_SOURCE;
-    }
-    return segments;
-  });
-}
-
-/** Base64 VLQ: five bits for each digit, lowest first; the sixth says that more follow. A number's lowest bit is its sign. */
-function numbersIn(text: string): number[] {
-  const numbers: number[] = [];
-  let value = 0;
-  let shift = 0;
-  for (const character of text) {
-    const digit = BASE64.indexOf(character);
-    value |= (digit & 31) << shift;
-    shift += 5;
-    if (digit & 32) continue;
-    numbers.push(value & 1 ? -(value >>> 1) : value >>> 1);
-    value = 0;
-    shift = 0;
-  }
-  return numbers;
+/** The map is kept while the service runs, and the decoder's many small arrays would take several times the memory. */
+function pack(line: readonly SourceMapSegment[]): Int32Array {
+  const segments = new Int32Array(line.length * FIELDS);
+  for (const [i, segment] of line.entries())
+    segments.set(segment.length === 1 ? [segment[0], NO_SOURCE] : segment.slice(0, FIELDS), i * FIELDS);
+  return segments;
 }
