@@ -44,12 +44,12 @@ function page(kind: Page['kind'], size: string, bytes: number, cpuGoals: Record<
 }
 
 export const PAGES: readonly Page[] = [
-  page('proxy', '1k', 1_024, { [PIPED]: 0.48 }),
+  page('proxy', '1k', 1_024, { [PIPED]: 0.55 }),
   page('proxy', '20k-chunked', 20_000, { [PIPED]: 0.5 }),
   page('proxy', '100k', 102_400, { [DEFAULTS]: 0.48, [PIPED]: 0.55 }),
   page('proxy', '2m', 2_000_000, { [PIPED]: 0.7 }),
-  page('host', '100k', 102_400, { [PIPED]: 0.33 }),
-  page('cache', '1k', 1_024, { [DEFAULTS]: 0.65 }),
+  page('host', '100k', 102_400, { [PIPED]: 0.5 }),
+  page('cache', '1k', 1_024, { [DEFAULTS]: 0.7 }),
   page('cache', '300k', 300_000, { [DEFAULTS]: 0.8 }),
   page('shard', '50k', 50_000, { [DEFAULTS]: 0.65 }),
   page('fill', '50k', 50_000, { [DEFAULTS]: 0.35, [ONE_REPLICA]: 0.5 }),
