@@ -63,7 +63,7 @@ export interface EdgeNetwork {
  * V8 collects late, and does not see the native memory that finished requests hold until then: with its defaults a process
  * grows to twice the size. These make it collect sooner. A heap limit would too, but aborts a process that needs more.
  */
-const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=8'];
+const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=16'];
 
 export const REDIS_SOCKET = 'redis';
 /** Serves nothing. With no connection to keep it open, it closes when workerd stops accepting (refuse-connections.ts). */

@@ -18,7 +18,10 @@ const NEVER_MS = 2 ** 31 - 1;
 /** After this many turns of the event loop without any event, all running work has ended. */
 const QUIET_TURNS = 2;
 
-const runtime = { setTimeout: globalThis.setTimeout, clearTimeout: globalThis.clearTimeout };
+const runtime = {
+  setTimeout: globalThis.setTimeout.bind(globalThis),
+  clearTimeout: globalThis.clearTimeout.bind(globalThis),
+};
 const timers = new Map<number, Timer>();
 /** Timers that were not woken yet, by the instant at which they are due. */
 const timersByDueAt = new Map<number, Set<Timer>>();
