@@ -116,6 +116,23 @@ describe('an explanation', () => {
     expect(line(explained)).toEqual(['Route api', 'Cache off', 'Pool api', 'Skipped a', 'Goes to b']);
   });
 
+  it('shows a rewrite that was followed before the route, and a possible one after it', () => {
+    const candidates = [
+      { path: '/a.html', route: 'api' },
+      { path: '/b.html', route: null },
+    ];
+    const rewrite = { route: 'api', onStatus: [404], keepStatus: false, candidates };
+    expect(line({ ...explained, rewrite }).slice(0, 3)).toEqual([
+      'Route api',
+      'Rewrite /a.html (route api), then /b.html (no route)',
+      'Cache off',
+    ]);
+    expect(stopsOf({ ...explained, rewrite })[1]?.why).toContain('404');
+    const followed = { ...explained, rewrite: { ...rewrite, route: 'old' }, rewrittenTo: '/a.html' };
+    expect(line(followed)).toEqual(['Rewritten to /a.html', ...line(explained)]);
+    expect(stopsOf(followed)[0]?.why).toContain('old');
+  });
+
   it('counts the candidates by reason', () => {
     const many = Array.from({ length: 200 }, (_, i) =>
       candidate(`b${i}`, i, i % 8 === 0 ? 'unhealthy' : 'healthy'),

@@ -11,10 +11,11 @@ import type { Balancer } from '../../../core/load-balancing/strategies/balancer.
 import { spreadHotKeys } from '../../../core/load-balancing/strategies/hot-keys.ts';
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import { type Random, seededRandom } from '../../../core/random.ts';
-import { isUnconditional } from '../../../core/site-rules/rewrite.ts';
 import type { LoggedRequest } from './access-log.ts';
 
 export interface Destination {
+  /** The request as the cache and the pool see it, after any rewrite. */
+  readonly request: LoggedRequest;
   readonly route: Route;
   readonly pool: string;
   /** The key for the pool's strategy; an empty text if the request has none. */
@@ -99,20 +100,15 @@ export function createRouter(config: Config, seed: number): Router {
 
   return {
     config,
-    route(request) {
-      const { target, method, fields, clientIp } = request;
+    route(logged) {
+      const { target, method, fields, clientIp } = logged;
       const requester = { received: fields, peer: { clientIp } };
-      let routed = table.route(target, method, requester);
+      const first = table.route(target, method, requester);
       // A log does not say what an origin would answer, so only unconditional rewrites are followed.
-      if (routed && isUnconditional(routed.route.rewrite)) {
-        const plan = planRewrite(table, routed, {
-          requested: target,
-          method,
-          requester,
-          isRepeatable: false,
-        });
-        routed = plan?.candidates[0]?.routed ?? null;
-      }
+      const plan =
+        first && planRewrite(table, first, { requested: target, method, requester, isRepeatable: false });
+      const routed = plan ? plan.candidates[0]?.routed : first;
+      const request = plan && routed ? { ...logged, target: routed.target } : logged;
       const route = routed?.route;
       if (route?.respond) return 'static';
       if (!route || !hasPool(route)) return null;
@@ -121,7 +117,15 @@ export function createRouter(config: Config, seed: number): Router {
       const key = keyOf(request, pool.config.strategy.key);
       const isPinned = pool.balancer.isSettled === true || (pool.balancer.usesKey === true && key !== '');
       const backend = pool.select(key);
-      return { route, pool: name, key, backend, home: isPinned ? pool.home(key) : backend, isPinned };
+      return {
+        request,
+        route,
+        pool: name,
+        key,
+        backend,
+        home: isPinned ? pool.home(key) : backend,
+        isPinned,
+      };
     },
   };
 }

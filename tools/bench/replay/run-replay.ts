@@ -145,7 +145,7 @@ export function runReplay(options: ReplayOptions): ReplayReport {
       counts.backendOf.set(destination.key, destination.isPinned ? destination.backend : null);
     }
     urls.add(entry.target.canonicalUrl);
-    if (cached.add(entry, destination.route)) review.addCacheable(entry);
+    if (cached.add(destination.request, destination.route)) review.addCacheable(entry);
     const after = other?.route(entry);
     if (after !== undefined) moves.add(destination, after === 'static' ? null : after);
   }

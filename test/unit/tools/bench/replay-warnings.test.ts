@@ -156,6 +156,27 @@ describe('a replayed request', () => {
     expect(replay(config, log(), { scheme: 'https' })).toMatchObject({ requests: 1_200, warnings: [] });
   });
 
+  it('is cached and balanced by its new path after an unconditional rewrite', () => {
+    const text = log((i) => ({ url: `/old/${i % 50}` }), 100);
+    const old = (path: string, more = {}) => ({
+      id: 'old',
+      match: { paths: ['/old/*'] },
+      rewrite: { paths: [path], ...more },
+    });
+    const byPath = (first: object) => replay({ ...hashed('path'), routes: routes(first).routes }, text);
+    expect(byPath(old('/index.html'))).toMatchObject({ cache: { objects: 1 }, pools: [{ keys: 1 }] });
+    expect(byPath(old('/new/{path.1}'))).toMatchObject({ cache: { objects: 50 }, pools: [{ keys: 50 }] });
+    const fallback = { ...old('/index.html', { onStatus: [404] }), pool: 'web' };
+    expect(byPath(fallback)).toMatchObject({ requests: 100, cache: null, pools: [{ keys: 50 }] });
+    const gone = { id: 'gone', match: { paths: ['/gone'] }, respond: { status: 410 } };
+    const mixed = `${text}\n${log(undefined, 1)}`;
+    expect(replay(routes(gone, old('/gone')), mixed)).toMatchObject({ staticResponses: 100, requests: 1 });
+    expect(replay(routes(old('/old/7')), mixed)).toMatchObject({
+      unrouted: 100,
+      requests: 1,
+    });
+  });
+
   it('is cached without the parameters that its route removes', () => {
     const objects = (route: object) => replay(site(route), log()).cache?.objects;
     expect([objects({}), objects({ request: { removeQuery: ['p'] } })]).toEqual([50, 1]);
