@@ -15,11 +15,8 @@ const CLIENT_CREDENTIALS = new Set(['authorization', 'cookie']);
 
 const reservedNames = new WeakMap<Routes, ReadonlySet<string>>();
 
-/**
- * Removes the headers that any route copies, in any spelling: an open route may lead to the same application. Returns
- * `received` itself if no route copies one. O(fields).
- */
-export function withoutIdentityHeaders(config: Routes, received: Fields): Fields {
+/** The headers that clients cannot send, as origins read their names. */
+export function identityHeaderNames(config: Routes): ReadonlySet<string> {
   let names = reservedNames.get(config);
   if (names === undefined) {
     const copied = config.routes.flatMap(({ forwardAuth }) => forwardAuth?.copyHeaders ?? []);
@@ -27,11 +24,16 @@ export function withoutIdentityHeaders(config: Routes, received: Fields): Fields
     names = new Set(read.filter((name) => !CLIENT_CREDENTIALS.has(name)));
     reservedNames.set(config, names);
   }
-  return names.size === 0 ? received : without(received, names);
+  return names;
 }
 
-function without(fields: Fields, names: ReadonlySet<string>): Fields {
-  return fields.filter(([name]) => !names.has(asOriginReads(name)));
+/**
+ * Removes the headers that any route copies, in any spelling: an open route may lead to the same application. Returns
+ * `received` itself if no route copies one. O(fields).
+ */
+export function withoutIdentityHeaders(config: Routes, received: Fields): Fields {
+  const names = identityHeaderNames(config);
+  return names.size === 0 ? received : received.filter(([name]) => !names.has(asOriginReads(name)));
 }
 
 /**

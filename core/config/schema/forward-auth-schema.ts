@@ -13,6 +13,9 @@ import { type Path, type ReportIssue, refuseRepeatedNames } from './refuse.ts';
 const FORWARDED_IDENTITY = /^x-forwarded-(?:user|email|groups|preferred-username|access-token)$/;
 /** These describe a message's body, or select a part or a version of the response. */
 const OF_THE_MESSAGE = /^(?:content-.*|if-.*|range|expect|set-cookie)$/;
+/** CORS, the cache and WebSockets depend on these, and a copied header is removed from requests on all routes. */
+const OF_THE_PROTOCOL =
+  /^(?:origin|access-control-.*|accept-encoding|cache-control|pragma|sec-websocket-.*)$/;
 
 function copiedHeaderProblem(name: string): string | null {
   if (isPattern(name)) return 'must be a header name, not a pattern';
@@ -21,13 +24,20 @@ function copiedHeaderProblem(name: string): string | null {
   if (problem !== null) return problem;
   if (isEdgeOnlyHeader(read) || (isForwardingHeader(read) && !FORWARDED_IDENTITY.test(read)))
     return `must not be ${read}: it is a forwarding header, which the edge controls`;
+  if (OF_THE_PROTOCOL.test(read))
+    return `must not be ${read}: the edge needs the client's own, which would be removed on all routes`;
   return OF_THE_MESSAGE.test(read) ? `must not be ${read}: it describes a message, not a user` : null;
+}
+
+function authPathProblem(path: string): string | null {
+  if (!/\{[a-z][\w.-]*\}/i.test(path)) return rules.requestPathProblem(path);
+  return "must have no placeholders: the service gets the request's path and query in X-Forwarded-Uri";
 }
 
 export const forwardAuthSchema = z
   .strictObject({
     pool: poolName.describe('Pool of the auth service. It must not have a `fallbackPool`.'),
-    path: checkedString(rules.requestPathProblem, 'Path and optional query to request from the service.'),
+    path: checkedString(authPathProblem, 'Path and optional query to request from the service.'),
     copyHeaders: z
       .array(checkedString(copiedHeaderProblem, 'Header name.'))
       .max(16)

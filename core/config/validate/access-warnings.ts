@@ -6,7 +6,7 @@ import { warnAboutKeySources } from './name-warnings.ts';
 
 /** `path` leads to the route. O(n log n) for n addresses. */
 export function warnAboutAccess(
-  { allow, deny, basicAuth, forwardAuth, rateLimit }: Route,
+  { allow, deny, basicAuth, rateLimit }: Route,
   path: Path,
   warn: ReportIssue,
 ): void {
@@ -25,14 +25,6 @@ export function warnAboutAccess(
   const index = rateLimit.key.findIndex((source) => source.toLowerCase() === 'header:authorization');
   if (basicAuth && index !== -1) {
     warn([...path, 'rateLimit', 'key', index], 'has no effect: `basicAuth` removes this header');
-  }
-  const copied = forwardAuth?.copyHeaders.map((name) => `header:${name.toLowerCase()}`) ?? [];
-  for (const [at, source] of rateLimit.key.entries()) {
-    if (copied.includes(source.toLowerCase()) && !/^header:(?:authorization|cookie)$/i.test(source))
-      warn(
-        [...path, 'rateLimit', 'key', at],
-        'has no effect: `forwardAuth` sets this header after the rate limit',
-      );
   }
 }
 

@@ -3,6 +3,7 @@ import { isListed } from '../../glob.ts';
 import { isPerRequest, templateOf } from '../../site-rules/header-templates.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import { NAMES_A_USER } from './forward-auth-warnings.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
 /** `path` leads to the route. O(size of it). */
@@ -54,10 +55,6 @@ export function warnAboutCache(
     );
   }
 }
-
-/** Unlike roles and groups, these differ for every user. */
-const NAMES_A_USER =
-  /(?:^|[-_])(?:user(?:name|id)?|e?mail|name|login|u?id|sub(?:ject)?|token|jwt|authorization)$/;
 
 /** The key is built from the headers that the origin gets. */
 function warnAboutKeyedHeaders(

@@ -1,9 +1,12 @@
-// Warns about a fallback page that would also be sent in place of missing scripts, styles and images.
-import { compileGlob } from '../../glob.ts';
+// Warns about a fallback page that would also be sent in place of missing scripts, styles and images, and about a rewrite
+// to a path that no route serves.
+import { compileGlob, isPattern } from '../../glob.ts';
+import { decodedOnce } from '../../http/named-values.ts';
+import { hasPool } from '../routing/rewrite-plan.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
 
-/** Hosts are compared in pairs. In a configuration that needs more comparisons, the later routes get no warning. */
+/** Hosts and routes are compared in pairs. In a configuration that needs more comparisons, the later routes get no warning. */
 const COMPARISONS_MAX = 100_000;
 
 export function warnAboutFallbacks(routes: readonly Route[], warn: ReportIssue): void {
@@ -43,4 +46,44 @@ const hasAllPaths = ({ match: { paths } }: Route): boolean =>
 function overlapsAny(host: string, others: ReadonlySet<string>): boolean {
   const matches = compileGlob(host);
   return [...others].some((other) => matches(other) || (other.includes('*') && compileGlob(other)(host)));
+}
+
+/** Only the start of a path and exact hosts are compared, so a route that might serve the new path counts as doing so. */
+export function warnAboutDeadEnds(routes: readonly Route[], warn: ReportIssue): void {
+  let comparisons = 0;
+  for (const [index, route] of routes.entries()) {
+    const template = route.rewrite?.paths[0];
+    if (template === undefined || hasPool(route)) continue;
+    const start = decodedOnce(template.split('{', 1)[0] ?? '');
+    const mayServe = (serving: Route): boolean => {
+      const { match, respond } = serving;
+      comparisons += 1 + match.paths.length + match.hosts.length + route.match.hosts.length;
+      const paths = match.paths.length === 0 ? ['*'] : match.paths;
+      const mayMatch = (pattern: string): boolean => {
+        const other = decodedOnce(pattern.split('*', 1)[0] ?? '');
+        return start.startsWith(other) || (template.includes('{') && other.startsWith(start));
+      };
+      return (
+        (hasPool(serving) || respond !== undefined) &&
+        paths.some(mayMatch) &&
+        mayShareHost(match.hosts, route.match.hosts)
+      );
+    };
+    // A route for all paths takes its own new path, before any later route can.
+    const reachable = hasAllPaths(route) ? routes.slice(0, index) : routes;
+    if (!reachable.some(mayServe)) {
+      warn(
+        ['routes', index, 'rewrite', 'paths'],
+        `leads to no route with a pool, so every request gets 404: set \`pool\`, or put a route for ${template} before this one`,
+      );
+    }
+    if (comparisons > COMPARISONS_MAX) return;
+  }
+}
+
+function mayShareHost(some: readonly string[], others: readonly string[]): boolean {
+  if (some.length === 0 || others.length === 0 || [...some, ...others].some(isPattern)) return true;
+  const nameOf = (host: string): string => host.toLowerCase().replace(/\.?(?::\d+)?$/, '');
+  const names = new Set(some.map(nameOf));
+  return others.some((host) => names.has(nameOf(host)));
 }

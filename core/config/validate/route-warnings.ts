@@ -8,25 +8,29 @@ import { warnAboutAccess } from './access-warnings.ts';
 import { warnAboutCache } from './cache-warnings.ts';
 import { warnAboutCors } from './cors-warnings.ts';
 import { warnAboutFilters } from './filter-warnings.ts';
+import { warnAboutForwardAuth } from './forward-auth-warnings.ts';
 import { warnAboutMatch } from './match-warnings.ts';
 import { warnAboutVariable, warnAboutWildcard } from './name-warnings.ts';
 import { warnAboutPurgeAllow } from './purge-warnings.ts';
 import { warnAboutRedirectLoops } from './redirect-loop-warnings.ts';
 import { warnAboutResponses } from './respond-warnings.ts';
-import { warnAboutFallbacks } from './rewrite-warnings.ts';
+import { warnAboutDeadEnds, warnAboutFallbacks } from './rewrite-warnings.ts';
 import { warnAboutRouteOrder } from './route-order-warnings.ts';
 import { warnAboutSetHeaders } from './set-headers-warnings.ts';
 import { warnAboutVisitors } from './visitor-warnings.ts';
 
 /** Warnings about access come first, because a long list is truncated. */
-export function warnAboutRoutes({ routes, pools }: Config, warn: ReportIssue): void {
+export function warnAboutRoutes(config: Config, warn: ReportIssue): void {
+  const { routes, pools } = config;
   if (routes.length === 0) warn(['routes'], 'is empty: every request gets 404');
   for (const [index, route] of routes.entries()) warnAboutAccess(route, ['routes', index], warn);
+  warnAboutForwardAuth(config, warn);
   warnAboutPurgeAllow(routes, warn);
   warnAboutRouteOrder(routes, warn);
   warnAboutVisitors(routes, warn);
   warnAboutRedirectLoops(routes, warn);
   warnAboutFallbacks(routes, warn);
+  warnAboutDeadEnds(routes, warn);
   const affinityCookies = new Set(
     Object.values(pools).flatMap(({ affinity }) => (affinity.type === 'cookie' ? [affinity.name] : [])),
   );

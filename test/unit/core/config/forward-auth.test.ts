@@ -33,6 +33,7 @@ it('accepts the headers that auth services send, and counts their pool as used',
 it.each([
   ...['Connection', 'Transfer-Encoding', 'Content-Length', 'content_length', 'Host', 'Via', 'Range'],
   ...['X-Forwarded-For', 'X_Forwarded_Host', 'X-Real-IP', 'Forwarded', 'Roundel-Explain', 'Remote-*', 'a b'],
+  ...['Origin', 'Accept-Encoding', 'Cache-Control', 'Sec-WebSocket-Key', 'Access-Control-Request-Method'],
 ])('refuses to copy %s', (name) => {
   expect(refusedIn(protectedRoute({ copyHeaders: [name] }))).toEqual([
     'routes[0].forwardAuth.copyHeaders[0]',
@@ -44,6 +45,8 @@ it.each([
   ['pool', { pool: 'falling' }],
   ['path', { path: 'verify' }],
   ['path', { path: undefined }],
+  ['path', { path: '/verify?rd={path}' }],
+  ['path', { path: '/verify/{host.1}' }],
   ['copyHeaders', { copyHeaders: Array.from({ length: 17 }, (_, n) => `X-${n}`) }],
   ['copyHeaders[1]', { copyHeaders: ['X-A', 'x-a'] }],
   ['copyHeaders[0]', { copyHeaders: ['x_set'] }],
@@ -65,6 +68,38 @@ it('warns of a rate limit by a copied header', () => {
   expect(warnedOfIn(protectedRoute({ copyHeaders: ['Remote-User'] }, { rateLimit }))).toEqual([
     'routes[0].rateLimit.key[0]',
   ]);
+});
+
+it('warns of a condition or key on any route or pool that needs a copied header', () => {
+  const app = protectedRoute({ copyHeaders: ['Remote-User', 'Authorization'] });
+  const matching = (name: string) => ({ id: 'first', pool: 'app', match: { headers: { [name]: 'ann' } } });
+  expect(warnedOfIn(matching('Remote_User'), app)).toEqual(['routes[0].match.headers.Remote_User']);
+  expect(warnedOfIn(matching('Authorization'), app)).toEqual([]);
+  const strategy = { type: 'rendezvous', key: ['header:Remote-User', 'client-ip'] };
+  const result = parseConfig({ pools: { ...pools, app: { backends, strategy } }, routes: [app] });
+  expect(result.ok && warningsAbout(result).map(({ path }) => path)).toContain('pools.app.strategy.key[0]');
+});
+
+it('warns of copying a header that browsers send', () => {
+  expect(warnedOfIn(protectedRoute({ copyHeaders: ['Accept-Language'] }))).toEqual([
+    'routes[0].forwardAuth.copyHeaders[0]',
+  ]);
+});
+
+it('warns if the users of a role share pages although the origin gets their cookies', () => {
+  const warned = (cache: object, request = {}) =>
+    warnedOfIn(
+      protectedRoute(
+        { copyHeaders: ['Remote-Groups'] },
+        { cache: { enabled: true, key: { headers: ['Remote-Groups'] }, ...cache }, request },
+      ),
+    );
+  expect(warned({})).toEqual(['routes[0].cache.key.headers']);
+  expect(warned({}, { keepCookies: ['session'] })).toEqual(['routes[0].cache.key.headers']);
+  expect(warned({ key: {} })).toEqual([]);
+  expect(warned({ shareWithCookies: true })).toEqual([]);
+  expect(warned({}, { removeHeaders: ['Cookie'] })).toEqual([]);
+  expect(warned({}, { keepCookies: [] })).toEqual([]);
 });
 
 it('warns if only https is protected', () => {

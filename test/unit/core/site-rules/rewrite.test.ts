@@ -48,6 +48,25 @@ describe('validation', () => {
     expect(refusedFields({ rewrite: { paths: ['/a'] } }, { respond: {} })).toEqual([]);
   });
 
+  it('warns of a rewrite that leads to no pool', () => {
+    const warned = (...routes: object[]) => {
+      const parsed = parseConfig(documentOf(routes));
+      if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
+      return warningsAbout(parsed).flatMap(({ path }) => (path.includes('rewrite') ? [path] : []));
+    };
+    const to = (path: string, match = {}) => ({ match, rewrite: { paths: [path] } });
+    const files = (match = {}) => ({ pool: 'app', match: { paths: ['/files/*'], ...match } });
+    const old = { paths: ['/old/*'] };
+    expect(warned(to('/files/a'), files())).toEqual(['routes[0].rewrite.paths']);
+    expect(warned(files(), to('/v2{path}'))).toEqual(['routes[1].rewrite.paths']);
+    expect(warned(to('/new/{path.1}', old), files())).toEqual(['routes[0].rewrite.paths']);
+    expect(warned(files({ hosts: ['a.test'] }), to('/files/a', { hosts: ['b.test'] }))).toHaveLength(1);
+    expect(warned(files(), to('/files{path}'))).toEqual([]);
+    expect(warned(to('/files/{path.1}', old), files())).toEqual([]);
+    expect(warned(to('/files/a', { ...old, hosts: ['a.test'] }), files({ hosts: ['*.test'] }))).toEqual([]);
+    expect(warned({ ...to('/a'), pool: 'app' })).toEqual([]);
+  });
+
   it('warns of a fixed fallback that missing assets of its host would get', () => {
     const assetsOf = (host: string) => ({ match: { hosts: [host], paths: ['/assets/*'] } });
     const app = { match: { hosts: ['a.test'] }, rewrite: SPA };

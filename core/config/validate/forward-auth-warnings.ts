@@ -1,0 +1,62 @@
+// Warns about the side effects of `forwardAuth.copyHeaders` on other settings, and about pages that users would share.
+import { isListed } from '../../glob.ts';
+import { asOriginReads } from '../../http/forwarding/header-names.ts';
+import { identityHeaderNames } from '../../site-rules/identity-headers.ts';
+import type { Path, ReportIssue } from '../schema/refuse.ts';
+import type { Config, Route } from '../schema/schema.ts';
+
+/** Browsers send these themselves. */
+const OF_BROWSERS = /^(?:accept(?:-.*)?|user-agent|referer|sec-.*)$/;
+
+/** Unlike roles and groups, these differ for every user. */
+export const NAMES_A_USER =
+  /(?:^|[-_])(?:user(?:name|id)?|e?mail|name|login|u?id|sub(?:ject)?|token|jwt|authorization)$/;
+
+export function warnAboutForwardAuth(config: Config, warn: ReportIssue): void {
+  const reserved = identityHeaderNames(config);
+  if (reserved.size === 0) return;
+  const checkHeader = (name: string, path: Path): void => {
+    if (reserved.has(asOriginReads(name.toLowerCase())))
+      warn(
+        path,
+        `never sees ${name}: it is in \`forwardAuth.copyHeaders\`, so only origins and the cache get it`,
+      );
+  };
+  const checkKey = (key: readonly string[], path: Path): void => {
+    for (const [at, source] of key.entries())
+      if (/^header:/i.test(source)) checkHeader(source.slice('header:'.length), [...path, 'key', at]);
+  };
+  for (const [index, route] of config.routes.entries()) {
+    const path = ['routes', index];
+    for (const name of Object.keys(route.match.headers ?? {}))
+      checkHeader(name, [...path, 'match', 'headers', name]);
+    checkKey(route.rateLimit?.key ?? [], [...path, 'rateLimit']);
+    for (const [at, name] of (route.forwardAuth?.copyHeaders ?? []).entries()) {
+      if (OF_BROWSERS.test(asOriginReads(name.toLowerCase())))
+        warn([...path, 'forwardAuth', 'copyHeaders', at], `removes the client's own ${name} on all routes`);
+    }
+    if (sharesSessionPages(route)) {
+      warn(
+        [...path, 'cache', 'key', 'headers'],
+        'lets users with the same values share a page with `max-age`, although the origin gets their cookies: ' +
+          'remove Cookie with `request.removeHeaders`, or set `cache.shareWithCookies` if no page depends on them',
+      );
+    }
+  }
+  for (const [name, { strategy }] of Object.entries(config.pools))
+    checkKey(strategy.key, ['pools', name, 'strategy']);
+}
+
+/** True if the key has all copied headers, none of which tells users apart, and the origin may see a session cookie. */
+function sharesSessionPages({ forwardAuth, cache, request }: Route): boolean {
+  const copied = forwardAuth?.copyHeaders.map((name) => name.toLowerCase()) ?? [];
+  if (copied.length === 0 || !cache.enabled || cache.shareWithCookies) return false;
+  const has = (names: readonly string[], name: string) =>
+    isListed(
+      names.map((one) => one.toLowerCase()),
+      name,
+    );
+  if (!copied.every((name) => has(cache.key.headers, name) && !NAMES_A_USER.test(name))) return false;
+  if (has(cache.key.headers, 'cookie') || has(request.removeHeaders, 'cookie')) return false;
+  return !(request.keepCookies ?? ['*']).every((name) => isListed(cache.key.cookies, name));
+}
