@@ -48,6 +48,19 @@ export function identityOf(
   };
 }
 
+/**
+ * The headers from which an origin learns the user if the auth service copies none: the client's own cookies and
+ * credentials. They count like copied headers, unless the route declares them harmless.
+ */
+export function sessionHeaders(
+  { fields, credentials = credentialsOf(fields) }: IdentifiedRequest,
+  keyParts: SelectingFields,
+  { shareWithCookies, shareWithCredentials }: Pick<CachePolicy, 'shareWithCookies' | 'shareWithCredentials'>,
+): readonly string[] {
+  const hasSession = !shareWithCookies && requestCookies(fields, keyParts) === 'unkeyed';
+  return [...(hasSession ? ['cookie'] : []), ...(shareWithCredentials ? [] : credentials.headers)];
+}
+
 /** Only 16 bits, because the hash is stored and must not help to guess a password. */
 function hashOf(fields: Fields, names: ReadonlySet<string>): number | undefined {
   if (names.size === 0) return undefined;

@@ -7,7 +7,7 @@ import { fallbackOf } from './fallback.ts';
 export const ROUTE_PART = 'route:';
 /** The name is stored. It comes from releases that had this part only on routes with a `split`. */
 export const POOL_PART = 'split:';
-/** Lists the names in `forwardAuth.copyHeaders` that the key does not contain (request-credentials.ts). */
+/** Lists the headers that name a user behind `forwardAuth` and that the key does not contain (request-credentials.ts). */
 export const IDENTITY_PART = 'identity:';
 
 export interface RouteScope {
@@ -30,7 +30,7 @@ export function scopeOfRoute({ id, pool = '', cache }: ScopedRoute, splitPool: s
   return { route: cache.purgeAllow === undefined ? id : `${id} marked`, pool: splitPool ?? pool };
 }
 
-/** True for the parts that are the same for all requests to one pool of a route. */
+/** True for the parts that are the same for all requests to one pool of a route, or for all its signed-in users. */
 export function isScopePart([name]: SelectingFields[number]): boolean {
   return name === ROUTE_PART || name === POOL_PART || name === IDENTITY_PART;
 }

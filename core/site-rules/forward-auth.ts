@@ -31,11 +31,28 @@ export function verdictOf(status: number): Verdict {
   return status >= 300 && status <= 499 ? 'deny' : 'unavailable';
 }
 
-const RELAYED = new Set(['location', 'www-authenticate', 'set-cookie', 'content-type']);
+const RELAYED = new Set(['location', 'www-authenticate', 'retry-after', 'set-cookie', 'content-type']);
 
 /** The headers of a denial that the client gets. */
 export function denialFields(response: Fields): Fields {
   return [...response.filter(([name]) => RELAYED.has(name)), ['cache-control', 'no-store']];
+}
+
+/**
+ * Of the Set-Cookie lines of all admissions, returns the last for each cookie. A cookie that the response sets itself
+ * (`present`) is left alone, or a renewed session would undo a sign-out.
+ */
+export function cookiesToAdd(lines: readonly string[], present: readonly string[]): string[] {
+  const last = new Map(lines.map((line) => [cookieIdOf(line), line]));
+  for (const line of present) last.delete(cookieIdOf(line));
+  return [...last.values()];
+}
+
+/** A cookie replaces one with the same name, domain and path (RFC 6265 §5.3). */
+function cookieIdOf(line: string): string {
+  const domain = /;\s*domain\s*=\s*\.?([^;]*)/i.exec(line)?.[1]?.trim().toLowerCase();
+  const path = /;\s*path\s*=([^;]*)/i.exec(line)?.[1]?.trim();
+  return [line.split('=', 1)[0]?.trim(), domain, path].join(';');
 }
 
 /** The value of each copied header by its lower-case name; null if the service sent none. */

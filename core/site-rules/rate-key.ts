@@ -11,8 +11,24 @@ import { clientNetwork } from './client-network.ts';
 const LENGTH_MAX = 256;
 
 /** The route's id, unless routes share the limit. The separator keeps a name apart from a route with that id. */
-export const limitIdOf = (routeId: string, name: string | undefined): string =>
+const limitIdOf = (routeId: string, name: string | undefined): string =>
   name === undefined ? routeId : `\x1f${name}`;
+
+interface LimitedRoute {
+  readonly id: string;
+  readonly rateLimit?: { readonly name?: string | undefined; readonly key: readonly string[] } | undefined;
+}
+
+/** Null if the route has no rate limit. */
+export const rateKeyOn = ({ id, rateLimit }: LimitedRoute, source: KeySource): string | null =>
+  rateLimit === undefined ? null : rateKey(limitIdOf(id, rateLimit.name), source, rateLimit.key);
+
+/**
+ * A request that meets several routes counts once on each route and once under each key. So a shared limit by client
+ * counts a rewritten request once, and one by path counts both of its paths. `countedBy` holds route ids and keys.
+ */
+export const isCounted = (countedBy: readonly string[], routeId: string, key: string): boolean =>
+  countedBy.includes(routeId) || countedBy.includes(key);
 
 /** By the first of `parts` that the request has. Requests that have none share one key. */
 export function rateKey(limitId: string, source: KeySource, parts: readonly string[]): string {

@@ -139,7 +139,30 @@ it.each(['edge', 'global'] as const)(
       seen.push((await send(path, fromClient('192.0.2.1'))).status);
     expect(seen).toEqual([200, 200, 200, 200, 429, 503, 200]);
     expect((await send('/a', fromClient('192.0.2.2'))).status).toBe(200);
-    const { rules } = await product.api.explain({ url: 'http://site.test/a' });
-    expect(rules).toMatchObject([{ rule: 'rate-limit', reason: expect.stringContaining(name) }]);
+    for (const path of ['/a', '/A', '/to-a']) {
+      const { rules } = await product.api.explain({ url: `http://site.test${path}` });
+      expect(rules, path).toMatchObject([{ rule: 'rate-limit', reason: expect.stringContaining(name) }]);
+    }
   },
 );
+
+it('counts both paths of a rewrite against a shared limit by path, but once on one route', async () => {
+  await product.configure({
+    pools: { app: { backends: [{ id: 'a', url: product.origins[0]?.url ?? '' }] } },
+    routeDefaults: {
+      pool: 'app',
+      rateLimit: { name: 'paths', requests: 2, windowSeconds: 3_600, key: ['path'] },
+    },
+    routes: [
+      { id: 'alias', match: { paths: ['/alias/*'] }, rewrite: { paths: ['/file'] } },
+      { id: 'own', match: { paths: ['/own/*'] }, rewrite: { paths: ['/own/index'] } },
+      { id: 'rest' },
+    ],
+  });
+  const seen: number[] = [];
+  for (const path of ['/alias/1', '/file', '/alias/2', '/own/1', '/own/2', '/own/3'])
+    seen.push((await send(path, fromClient('192.0.2.1'))).status);
+  expect(seen).toEqual([200, 200, 429, 200, 200, 200]);
+  const { rules } = await product.api.explain({ url: 'http://site.test/alias/1' });
+  expect(rules.map(({ rule }) => rule)).toEqual(['rate-limit', 'rate-limit']);
+});

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { deflateSync, gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { closedUrl } from '../support/closed-url.ts';
@@ -13,6 +14,7 @@ import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
 
 /** Neither name looks like a credential, so only `copyHeaders` makes it one. */
 const forwardAuth = { pool: 'auth', path: '/verify?site=1', copyHeaders: ['X-Who', 'X-Role'] };
+const uncopied = { ...forwardAuth, copyHeaders: [] };
 const cache = { enabled: true };
 const ROLES: Record<string, string> = { ann: 'staff', bob: 'staff', eve: 'guest' };
 
@@ -25,6 +27,16 @@ const ACTS: Record<string, (response: ServerResponse) => unknown> = {
   long: (response) => response.writeHead(403).end('x'.repeat(100_000)),
   stall: (response) => response.writeHead(403).write('par'),
   redirect: (response) => response.writeHead(302, { location: `${auth.url}/login` }).end(),
+  busy: (response) => response.writeHead(429, { 'retry-after': '7' }).end(),
+  gzip: (response) => response.writeHead(403, { 'content-encoding': 'gzip' }).end(gzipSync('no')),
+  deflate: (response) => response.writeHead(403, { 'content-encoding': 'deflate' }).end(deflateSync('no')),
+  longGzip: (response) =>
+    response.writeHead(403, { 'content-encoding': 'gzip' }).end(gzipSync('x'.repeat(1_000_000))),
+  badGzip: (response) => response.writeHead(403, { 'content-encoding': 'gzip' }).end('no'),
+  portal(response) {
+    const uri = String(response.req.headers['x-forwarded-uri']);
+    response.writeHead(uri.includes('public') ? 200 : 302, { location: `/in?rd=${uri}` }).end();
+  },
 };
 
 /** The client names its user in `X-Login`. A cookie would keep pages apart by itself. */
@@ -51,7 +63,8 @@ async function servePage(request: IncomingMessage, response: ServerResponse): Pr
   await gate;
   if (request.url?.endsWith('/missing')) return void response.writeHead(404).end('missing');
   const isSame = headers.etag !== undefined && request.headers['if-none-match'] === headers.etag;
-  const page = `for ${request.headers['x-who']}${body}`;
+  const { 'x-who': who, cookie, 'x-api-key': apiKey } = request.headers;
+  const page = `for ${who ?? cookie ?? apiKey}${body}`;
   response.writeHead(isSame ? 304 : 200, headers).end(isSame ? undefined : page);
 }
 
@@ -101,6 +114,9 @@ beforeAll(async () => {
           forwardAuth: { ...forwardAuth, copyHeaders: ['X-Role'] },
           cache: { ...cache, key: { headers: ['X-Role'] } },
         }),
+        route('session', { forwardAuth: uncopied }),
+        route('files', { forwardAuth: uncopied, request: { removeHeaders: ['Cookie'] } }),
+        route('harmless', { forwardAuth: uncopied, cache: { ...cache, shareWithCookies: true } }),
         route('token', { forwardAuth: { ...forwardAuth, copyHeaders: ['Authorization'] } }),
         route('edited', {
           request: {
@@ -112,7 +128,9 @@ beforeAll(async () => {
           },
           response: { setHeaders: { 'Cache-Control': 'public, max-age=60' } },
         }),
-        route('pages', { errorPages: { 401: { status: 302, headers: { Location: '/in?rd={path}' } } } }),
+        route('pages', {
+          errorPages: { 401: { status: 302, headers: { Location: '/in?rd={path}{query}' } } },
+        }),
         route('mirrored', { mirror: { pool: 'shadow' } }),
         route('ruled', {
           basicAuth: { users: { team: hashOf('secret') } },
@@ -124,6 +142,8 @@ beforeAll(async () => {
         route('both', { rewrite: { paths: ['/roles/{path.1}'] } }),
         route('spa', { rewrite: { onStatus: [401, 404, 503], paths: ['/shared/index'] } }),
         route('to-app', { forwardAuth: undefined, rewrite: { onStatus: [404], paths: ['/app/index'] } }),
+        route('to-pages', { forwardAuth: undefined, rewrite: { onStatus: [404], paths: ['/pages/index'] } }),
+        route('into-pages', { forwardAuth: undefined, rewrite: { paths: ['/pages/index'] } }),
         route('to-page', {
           forwardAuth: undefined,
           rewrite: { onStatus: [404], paths: ['/app/index'], keepStatus: true },
@@ -261,6 +281,16 @@ describe('a denial', () => {
     }
   });
 
+  it.each(['app', 'socket'])('keeps its Retry-After, and is decoded if it is compressed (%s)', async (id) => {
+    const denied = (act: string) => send(`/${id}/x`, undefined, { headers: { 'x-act': act } });
+    expect(await denied('busy')).toMatchObject({ status: 429, headers: { 'retry-after': '7' } });
+    const bodies = { gzip: 'no', deflate: 'no', longGzip: 'x'.repeat(65_536), badGzip: '' };
+    for (const [act, expected] of Object.entries(bodies)) {
+      const { status, headers, body } = await denied(act);
+      expect([status, headers['content-encoding'], body.toString()], act).toEqual([403, undefined, expected]);
+    }
+  });
+
   it('is replaced by an error page', async () => {
     const { status, headers } = await send('/pages/x');
     expect([status, headers.location, headers['set-cookie']]).toEqual([
@@ -381,6 +411,41 @@ describe('the cache', () => {
     }
   });
 
+  it.each(['cookie', 'x-api-key'])(
+    'without copied headers, shares no page that %s may select',
+    async (name) => {
+      const as = (path: string, user: string) => send(path, user, { headers: { [name]: `id=${user}` } });
+      const path = controlled(`/session/${name}`, 'max-age=600');
+      // This client shows the origin nothing, so its page is stored.
+      await hit(path, 'joe');
+      for (const user of ['ann', 'ann', 'bob', 'ann'])
+        expect((await as(path, user)).body.toString()).toBe(`for id=${user}`);
+    },
+  );
+
+  it.each([
+    ['/session/asset', 'public, max-age=600'],
+    ['/files/asset', 'max-age=600'],
+    ['/harmless/asset', 'max-age=600'],
+  ])('without copied headers, shares %s with "%s" among sessions', async (base, directives) => {
+    const path = controlled(base, directives);
+    const isHit = async (user: string) => {
+      const { headers } = await send(path, user, { headers: { cookie: `id=${user}` } });
+      return String(headers['cache-status']).includes('; hit');
+    };
+    await waitUntil(() => isHit('ann'));
+    expect(await isHit('bob')).toBe(true);
+    const asked = { url: `http://site.test${path}`, headers: { cookie: 'id=eve' } };
+    await waitUntil(async () => (await product.api.explain(asked)).cache.decision === 'hit');
+  });
+
+  it("does not let the service's cookie undo the origin's", async () => {
+    const cookiesWith = async (line: string) =>
+      (await send(withHeaders('/app/out', { 'set-cookie': line }), 'ann')).headers['set-cookie'];
+    expect(await cookiesWith('renewed=; Max-Age=0')).toEqual(['renewed=; Max-Age=0']);
+    expect(await cookiesWith('renewed=; Path=/other')).toEqual(['renewed=; Path=/other', 'renewed=ann']);
+  });
+
   it('says why it does not store a page', async () => {
     const { headers } = await send(controlled('/app/why', 'max-age=600'), 'ann');
     expect(headers['cache-status']).toContain('detail=authorization');
@@ -422,9 +487,22 @@ describe('through a rewrite', () => {
       expect((await send(path, 'ann', { headers: { 'x-act': 'fail' } })).status).toBe(503);
       const { headers, body } = await send(path, 'ann', forged);
       expect([body.toString(), headers['cache-control']]).toEqual(['for ann', 'private']);
-      expect(headers['set-cookie']).toContain('renewed=ann');
+      expect(headers['set-cookie']).toEqual(['renewed=ann']);
     },
   );
+
+  it.each(['/to-pages/missing', '/into-pages/deep?a=1'])('signing in leads back to %s', async (path) => {
+    expect((await send(path)).headers.location).toBe(`/in?rd=${encodeURIComponent(path)}`);
+    const { status, headers } = await send(path, undefined, { headers: { 'x-act': 'portal' } });
+    expect([status, headers.location]).toEqual([302, `/in?rd=${path}`]);
+  });
+
+  it("the new path stays closed if the service would admit the client's own", async () => {
+    const { status, headers } = await send('/into-pages/public', undefined, {
+      headers: { 'x-act': 'portal' },
+    });
+    expect([status, headers.location]).toEqual([302, '/in?rd=/pages/index']);
+  });
 
   it('a protected error page is kept from strangers', async () => {
     expect(await page('/to-page/missing', undefined, forged)).toBe('missing');

@@ -4,7 +4,6 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import { keyedUrlOf, keyPartsOf } from '../../core/cache/cache-key.ts';
-import { withIdentityPart } from '../../core/cache/request-credentials.ts';
 import { scopeOfRoute } from '../../core/cache/route-scope.ts';
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import {
@@ -25,6 +24,7 @@ import { type ParsedTarget, parseTarget, type Target } from '../../core/http/url
 import { explainSelection } from '../../core/load-balancing/selection/explain-selection.ts';
 import { filledChanges } from '../../core/site-rules/header-templates.ts';
 import { withoutIdentityHeaders } from '../../core/site-rules/identity-headers.ts';
+import { isCounted, rateKeyOn } from '../../core/site-rules/rate-key.ts';
 import { discard } from '../../runtime/discard.ts';
 import { isOnCloudflare } from '../../runtime/on-cloudflare.ts';
 import type { ClientLocation } from '../isolate/client-region.ts';
@@ -51,7 +51,7 @@ import { stickySplitPool } from './pools/split-affinity.ts';
 import { directClientIp, peerOf } from './request/client-address.ts';
 import { fieldsOf } from './request/headers.ts';
 import { isWebSocketHandshake, outboundFields } from './request/outbound-fields.ts';
-import { visitorOn } from './request/request-context.ts';
+import { admittedKeyParts, visitorOn } from './request/request-context.ts';
 import { lineOfGuard, withoutPassword } from './rules/apply-rules.ts';
 import { bodySizeLine } from './rules/check-body-size.ts';
 import { explainLocation, explainRules } from './rules/explain-rules.ts';
@@ -74,6 +74,7 @@ export async function explain(edge: Edge, snapshot: EdgeSnapshot, input: Explain
     requestedTarget: parseTarget(input.url),
     explained: { ...NOTHING_EXPLAINED, configVersion, healthEpoch },
     rewrittenBy: null,
+    countedBy: [],
   });
 }
 
@@ -83,13 +84,15 @@ interface Pass {
   /** What is known from before. */
   readonly explained: Explained;
   readonly rewrittenBy: RewritePlan | null;
+  /** The routes and keys that would have counted the request. Each pass adds its own. */
+  readonly countedBy: string[];
 }
 
 async function explainPass(
   edge: Edge,
   snapshot: EdgeSnapshot,
   input: ExplainInput,
-  { requestedTarget, explained, rewrittenBy }: Pass,
+  { requestedTarget, explained, rewrittenBy, countedBy }: Pass,
 ): Promise<Explained> {
   const { method } = input;
   const isFirstPass = rewrittenBy === null;
@@ -134,7 +137,11 @@ async function explainPass(
       passwords: edge.passwords,
       env: edge.env,
     });
-    rules.push(...lines.map((line) => (isGuard ? lineOfGuard(line, ruled) : line)));
+    const key = rateKeyOn(ruled, { target, received: passedOn.received, clientIp });
+    const isRepeat = key !== null && isCounted(countedBy, ruled.id, key);
+    if (key !== null && !isRepeat) countedBy.push(ruled.id, key);
+    const shown = lines.filter(({ rule }) => !(isRepeat && rule === 'rate-limit'));
+    rules.push(...shown.map((line) => (isGuard ? lineOfGuard(line, ruled) : line)));
     if (rules.at(-1)?.passes === false) break;
   }
   const mayGoOn = rules.at(-1)?.passes !== false;
@@ -145,6 +152,7 @@ async function explainPass(
       requestedTarget: next.target,
       explained: soFar,
       rewrittenBy: rewriting,
+      countedBy,
     });
   }
   if (mayGoOn && !hasPool(route))
@@ -168,14 +176,15 @@ async function explainPass(
     spelling,
   });
   const ofFirstPass = isFirstPass ? [] : [rewrittenBy.first.route, ...(rewrittenBy.first.guards ?? [])];
-  const copied = [route, ...guards, ...ofFirstPass].flatMap(
-    ({ forwardAuth }) => forwardAuth?.copyHeaders ?? [],
+  const services = [route, ...guards, ...ofFirstPass].flatMap(({ forwardAuth }) => forwardAuth ?? []);
+  const copied = new Set(
+    services.flatMap(({ copyHeaders }) => copyHeaders.map((name) => name.toLowerCase())),
   );
   const cacheQuery = {
     method: input.method,
     target,
     fields,
-    keyParts: withIdentityPart(keyParts, [...new Set(copied.map((name) => name.toLowerCase()))]),
+    keyParts: services.length === 0 ? keyParts : admittedKeyParts(keyParts, [...copied], route, () => fields),
     fallback: fallbackInUse(
       edge,
       selectionContext,

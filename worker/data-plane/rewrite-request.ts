@@ -13,7 +13,7 @@ import type { RequestContext, RequestState } from './request/request-context.ts'
 type HandlerResult = Response | EdgeError;
 
 /** What a rewrite needs of the pipeline. */
-export interface Pipeline {
+interface Pipeline {
   newState(): RequestState;
   /** Serves the request on the route whose rules it has passed. */
   serve(ctx: RequestContext): HandlerResult | Promise<HandlerResult>;

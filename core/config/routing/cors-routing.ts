@@ -21,7 +21,10 @@ export interface RoutedPreflight {
   passedOver(countMax?: number): readonly PassedOver[];
 }
 
-/** null unless the request is a preflight for a route with `cors`. All others are routed as they are. `mayRewrite` is false once the request has been rewritten. */
+/**
+ * null unless the request is a preflight for a route with `cors`. All others are routed as they are. `mayRewrite` is
+ * false once the request has been rewritten.
+ */
 export function routePreflight(
   routes: RouteTable,
   requested: Target,

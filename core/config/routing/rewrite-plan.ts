@@ -15,7 +15,7 @@ export interface RewritePlan {
   readonly routes: readonly Route[];
 }
 
-export interface RewrittenRequest {
+interface RewrittenRequest {
   /** The target of the received request. */
   readonly requested: Target;
   readonly method: string;

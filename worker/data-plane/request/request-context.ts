@@ -10,6 +10,7 @@ import {
   credentialsOf,
   withIdentityPart,
 } from '../../../core/cache/request-credentials.ts';
+import { sessionHeaders } from '../../../core/cache/request-identity.ts';
 import { scopeOfRoute } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
@@ -218,7 +219,11 @@ export class RequestContext {
       scope: scopeOfRoute(this.route, this.splitPool),
       spelling,
     });
-    return admission === null ? keyParts : withIdentityPart(keyParts, [...admission.identity.keys()]);
+    if (admission === null) return keyParts;
+    // A fetch for the cache may lack the client's cookies, but must store its response where the client looks.
+    return admittedKeyParts(keyParts, [...admission.identity.keys()], this.route, () =>
+      this.#buildOwnFields(),
+    );
   }
 
   /** What identifies this client to the origin, besides cookies. */
@@ -271,6 +276,19 @@ export class RequestContext {
     full.#splitPool = this.splitPool;
     return full;
   }
+}
+
+/** The key parts of a request that an auth service has admitted. `ownFields` is called only if `copied` is empty. */
+export function admittedKeyParts(
+  keyParts: SelectingFields,
+  copied: readonly string[],
+  route: Route,
+  ownFields: () => Fields,
+): SelectingFields {
+  if (copied.length > 0) return withIdentityPart(keyParts, copied);
+  const fields = ownFields();
+  const credentials = credentialsOf(fields, '', route, constantHeadersOf(route.request));
+  return withIdentityPart(keyParts, sessionHeaders({ fields, credentials }, keyParts, route.cache));
 }
 
 /** One id for backends, the client, the access log and the explanation. Made when first used. */
@@ -361,7 +379,7 @@ export interface Admission {
 /** What the rules of a route do to its response at the end. */
 export interface ResponseFinalizer {
   rateFields: Fields;
-  /** The rate limits that have counted the request. Each does so once, however many routes and passes have it. */
+  /** The routes and keys that have counted the request (`isCounted`). */
   countedBy: readonly string[];
   /** The response is the route's own fixed response, so it is not an error. */
   isFixed: boolean;

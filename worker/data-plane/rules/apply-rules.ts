@@ -18,7 +18,7 @@ import { reportIgnoredAddress } from '../request/report-address.ts';
 import { type RequestContext, visitorOn } from '../request/request-context.ts';
 import { checkBasicAuth } from './check-basic-auth.ts';
 import { checkForwardAuth } from './check-forward-auth.ts';
-import { checkRateLimit } from './check-rate-limit.ts';
+import { checkRateLimit, isCountedAlready } from './check-rate-limit.ts';
 import { corsReason, handlePreflight } from './cors-preflight.ts';
 import { routeContentType } from './route-headers.ts';
 
@@ -35,6 +35,7 @@ export async function applyRules(
     // Each route has its own trusted proxies.
     const { clientIp } = isGuard ? visitorOn(route, ctx.target, ctx.requester) : ctx;
     for (const rule of rulesOf(route, isGuard, cors?.isPreflight === true)) {
+      if (rule === 'rate-limit' && isCountedAlready(ctx, route, clientIp)) continue;
       const result = await RULES[rule](ctx, route, clientIp, received);
       const line = {
         rule,

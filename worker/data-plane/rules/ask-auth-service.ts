@@ -3,7 +3,7 @@
 
 import { concat } from '../../../core/concat.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
-import { fieldValue } from '../../../core/http/fields.ts';
+import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { idleLimitMs } from '../../../core/idle-limit.ts';
 import { authRequestFields, DENIAL_BYTES_MAX } from '../../../core/site-rules/forward-auth.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -14,11 +14,12 @@ import { isBodyComplete } from '../origin/first-bytes.ts';
 import { fieldsOf } from '../request/headers.ts';
 import { RequestContext } from '../request/request-context.ts';
 
-/** `route` is the one that has the rule, which may be a guard. Never rejects. */
+/** `route` is the one that has the rule, which may be a guard. `uri` is the path and query to ask about. Never rejects. */
 export function askAuthService(
   ctx: RequestContext,
   route: Route,
   { pool: name, path }: NonNullable<Route['forwardAuth']>,
+  uri: string,
 ): Promise<OriginOutcome> {
   const { edge, snapshot, target, method } = ctx;
   const pool = edge.pools.get(snapshot, name);
@@ -36,7 +37,7 @@ export function askAuthService(
     state: { ...ctx.state, id: ctx.requestId, pool: name, record: null, admission: null },
     isAuthRequest: true,
   });
-  return fetchOrigin(auth, pool, authRequestFields(auth.fields, method, target.pathAndQuery));
+  return fetchOrigin(auth, pool, authRequestFields(auth.fields, method, uri));
 }
 
 /** Leaves the client's body unread. */
@@ -102,6 +103,26 @@ export async function readAuthBody({
   const end = (await within(reading, limitMs)) ?? 'silent';
   discard(reader);
   done(end === 'read' ? undefined : end);
-  const isEncoded = (fieldValue(response.fields, 'content-encoding') ?? 'identity') !== 'identity';
-  return end !== 'read' || isEncoded ? null : concat(pieces).subarray(0, DENIAL_BYTES_MAX);
+  return end === 'read' ? concat(pieces).subarray(0, DENIAL_BYTES_MAX) : null;
+}
+
+/** Some services compress whatever the request accepts. Returns null for a coding that the runtime cannot decode. */
+export async function decodedAuthBody(body: Uint8Array | null, fields: Fields): Promise<Uint8Array | null> {
+  const coding = fieldValue(fields, 'content-encoding')?.toLowerCase().replace(/^x-/, '') || 'identity';
+  if (body === null || coding === 'identity') return body;
+  if (coding !== 'gzip' && coding !== 'deflate') return null;
+  const pieces: Uint8Array[] = [];
+  const reader = new Blob([body]).stream().pipeThrough(new DecompressionStream(coding)).getReader();
+  try {
+    for (let bytes = 0; bytes < DENIAL_BYTES_MAX; ) {
+      const { done, value } = await reader.read();
+      if (done) break;
+      pieces.push(value);
+      bytes += value.byteLength;
+    }
+  } catch {
+    // The body was truncated or is damaged. The client gets what could be decoded.
+  }
+  discard(reader);
+  return concat(pieces).subarray(0, DENIAL_BYTES_MAX);
 }

@@ -5,33 +5,38 @@ import type { Route } from '../../../core/config/schema/schema.ts';
 import { keepPrivate } from '../../../core/http/caching/keep-private.ts';
 import { fieldLines } from '../../../core/http/fields.ts';
 import {
+  cookiesToAdd,
   copiedIdentity,
   denialFields,
   undecodableHeader,
   verdictOf,
 } from '../../../core/site-rules/forward-auth.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { Admission, RequestContext } from '../request/request-context.ts';
-import { askAuthService, readAuthBody, skipAuthBody } from './ask-auth-service.ts';
+import { askAuthService, decodedAuthBody, readAuthBody, skipAuthBody } from './ask-auth-service.ts';
+
+type ForwardAuth = NonNullable<Route['forwardAuth']>;
 
 /** Returns null if the request passes. */
 export async function checkForwardAuth(ctx: RequestContext, route: Route): Promise<EdgeError | null> {
   const { forwardAuth } = route;
   if (forwardAuth === undefined) return null;
-  const { pool, path, copyHeaders } = forwardAuth;
+  const { pool, copyHeaders } = forwardAuth;
   const earlier = ctx.state.admission;
   // A route and its guards often have the same service, which is asked once.
-  const question = `${pool} ${path} ${ctx.target.pathAndQuery}`;
+  const question = questionOf(forwardAuth, ctx.target.pathAndQuery);
   let fields = earlier?.responses.get(question);
   if (fields === undefined) {
-    const outcome = await askAuthService(ctx, route, forwardAuth);
+    const outcome = await askAuthService(ctx, route, forwardAuth, ctx.target.pathAndQuery);
     if (outcome.type === 'failed') return unavailable(outcome.error.detail);
     const { status } = outcome.response;
     fields = outcome.response.fields;
     const verdict = verdictOf(status);
     if (verdict === 'deny') {
-      const relayed = { fields: denialFields(fields), body: await readAuthBody(outcome) };
-      return { code: 'auth-denied', status, detail: `The auth service responded with ${status}`, relayed };
+      const denial = await denialOf(outcome);
+      const isRedirect = fieldLines(fields, 'location').length > 0;
+      return (isRedirect ? await redirectForClientsUrl(ctx, route, forwardAuth) : null) ?? denial;
     }
     skipAuthBody(ctx, outcome);
     if (verdict === 'unavailable') return unavailable(`${pool}/${outcome.backend.id}: status ${status}`);
@@ -48,13 +53,44 @@ export async function checkForwardAuth(ctx: RequestContext, route: Route): Promi
   return null;
 }
 
+const questionOf = ({ pool, path }: ForwardAuth, uri: string): string => `${pool} ${path} ${uri}`;
+
+async function denialOf(result: OriginResult): Promise<EdgeError> {
+  const { status, fields } = result.response;
+  const body = await decodedAuthBody(await readAuthBody(result), fields);
+  const relayed = { fields: denialFields(fields), body };
+  return { code: 'auth-denied', status, detail: `The auth service responded with ${status}`, relayed };
+}
+
+/**
+ * A service's redirect to its sign-in page names the URL to return to, which must not be a rewritten one. So the service
+ * is asked about the client's own URL too. That never admits the request: the result is another redirect, or null.
+ */
+async function redirectForClientsUrl(
+  ctx: RequestContext,
+  route: Route,
+  forwardAuth: ForwardAuth,
+): Promise<EdgeError | null> {
+  const { rewritten, admission } = ctx.state;
+  if (rewritten === null || rewritten.plan.rewrite.keepStatus) return null;
+  const uri = rewritten.plan.first.target.pathAndQuery;
+  if (admission?.responses.has(questionOf(forwardAuth, uri))) return null;
+  const outcome = await askAuthService(ctx, route, forwardAuth, uri);
+  if (outcome.type === 'failed') return null;
+  const { status, fields } = outcome.response;
+  if (verdictOf(status) === 'deny' && fieldLines(fields, 'location').length > 0) return denialOf(outcome);
+  skipAuthBody(ctx, outcome);
+  return null;
+}
+
 function unavailable(cause: string): EdgeError {
   return { code: 'auth-unavailable', detail: `Cannot authenticate the request: ${cause}` };
 }
 
 /** Adds the service's cookies to a response. A shared cache in front must not store it, or it would bypass the rule. */
 export function applyAdmission(headers: Headers, { responses }: Admission): void {
-  for (const fields of responses.values())
-    for (const cookie of fieldLines(fields, 'set-cookie')) headers.append('set-cookie', cookie);
+  const lines = [...responses.values()].flatMap((fields) => fieldLines(fields, 'set-cookie'));
+  if (lines.length > 0)
+    for (const line of cookiesToAdd(lines, headers.getSetCookie())) headers.append('set-cookie', line);
   keepPrivate(headers);
 }

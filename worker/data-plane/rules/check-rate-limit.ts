@@ -5,11 +5,22 @@ import type { Route } from '../../../core/config/schema/schema.ts';
 import { NO_RUNTIME_RETRIES } from '../../../core/overload/backoff.ts';
 import { rateCounterOf } from '../../../core/site-rules/rate-counters.ts';
 import { rateFields } from '../../../core/site-rules/rate-fields.ts';
-import { limitIdOf, rateKey } from '../../../core/site-rules/rate-key.ts';
+import { isCounted, rateKeyOn } from '../../../core/site-rules/rate-key.ts';
 import type { ShardReplicaRpc } from '../../../durable-objects/interfaces/shard-replica.ts';
 import type { GlobalCounter } from '../../isolate/rate-limits.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
+
+/** True if a guard or an earlier pass has already counted the request as the limit of `route` would. */
+export function isCountedAlready(
+  { target, received, state }: RequestContext,
+  route: Route,
+  clientIp: string,
+): boolean {
+  if (!state.ruled?.countedBy.length) return false;
+  const key = rateKeyOn(route, { target, received, clientIp });
+  return key !== null && isCounted(state.ruled.countedBy, route.id, key);
+}
 
 /** Counts the request against the limit of `route`. Returns null if it passes. */
 export async function checkRateLimit(
@@ -17,8 +28,6 @@ export async function checkRateLimit(
   route: Route,
   clientIp: string,
 ): Promise<EdgeError | null> {
-  const { rateLimit } = route;
-  if (rateLimit === undefined) return null;
   const {
     edge,
     snapshot,
@@ -26,17 +35,17 @@ export async function checkRateLimit(
     received,
     state: { ruled },
   } = ctx;
-  const limitId = limitIdOf(route.id, rateLimit.name);
-  if (ruled?.countedBy.includes(limitId)) return null;
+  const { rateLimit } = route;
+  const key = rateKeyOn(route, { target, received, clientIp });
+  if (rateLimit === undefined || key === null) return null;
   const { requests, windowSeconds, scope, status } = rateLimit;
-  const key = rateKey(limitId, { target, received, clientIp }, rateLimit.key);
   const rule = { requests, windowMs: windowSeconds * 1_000, version: snapshot.version };
   const usage =
     scope === 'edge'
       ? edge.rateLimits.take(key, rule)
       : await edge.rateLimits.takeShared(key, rule, counterOf(ctx, route, key));
   if (ruled) {
-    if (usage.isAllowed) ruled.countedBy = [...ruled.countedBy, limitId];
+    if (usage.isAllowed) ruled.countedBy = [...ruled.countedBy, route.id, key];
     const limitFields = rateFields(rule, usage);
     // Clients that read one policy must see the exhausted one.
     ruled.rateFields =

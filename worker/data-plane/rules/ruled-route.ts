@@ -48,13 +48,17 @@ export class RuledRoute implements ResponseFinalizer {
   }
 
   #withErrorPage(response: Response, isOwnError: boolean): Response {
-    const { route, target, requestedTarget, request } = this.#ctx;
+    const { route, target, requestedTarget, request, state } = this.#ctx;
     const page = route.errorPages && errorPageFor(route.errorPages, response.status, !isOwnError);
     if (!page) return response;
     const status = page.status ?? response.status;
     // Placeholders show the original error's status, whatever status clients get.
     const filling = fillingOf(route, [target, requestedTarget], this.#ctx.requestId, response.status);
-    const { fields, body } = fixedResponse(page, filling);
+    // A client that is sent to sign in must return to the URL that it requested, not to the rewritten one.
+    const { fields, body } = fixedResponse(page, {
+      ...filling,
+      target: state.rewritten?.plan.first.target ?? target,
+    });
     const headers = new Headers();
     for (const name of PRESERVED_HEADERS) {
       for (const value of name === 'set-cookie'
