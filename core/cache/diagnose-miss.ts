@@ -118,6 +118,9 @@ function headerOf(
       return lineOf(fields, 'content-type');
     case 'too-large':
       return lineOf(fields, 'content-range', 'content-length');
+    case 'not-sliceable':
+    case 'unstable-etag':
+      return lineOf(fields, 'etag');
     case 'content-range':
       return lineOf(fields, 'content-range');
     case 'platform-cache':

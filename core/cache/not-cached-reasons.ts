@@ -68,7 +68,26 @@ const ADVICE = {
     'Nothing to do: other clients must not get this error.',
   ],
   'event-stream': ['The response is an event stream without a TTL.', 'Nothing to do: events are live.'],
-  'too-large': ['The body exceeds `cache.maxObjectBytes`.', 'Raise `cache.maxObjectBytes`, up to 25 MiB.'],
+  'too-large': [
+    'The body exceeds `cache.maxObjectBytes` and `cache.maxSlicedBytes`.',
+    'Raise `cache.maxObjectBytes`, up to 25 MiB, or set `cache.maxSlicedBytes` to cache it in slices.',
+  ],
+  'not-sliceable': [
+    'The body exceeds `cache.maxObjectBytes`, and the response lacks what slices need, or came from a fallback pool.',
+    'Send a strong `ETag`, `Content-Length` and `Accept-Ranges: bytes` from the origin.',
+  ],
+  'unstable-etag': [
+    'Twice within a minute, the origin did not send a slice of the version that it had announced.',
+    'Make all backends answer range requests, with the same `ETag` for the same file.',
+  ],
+  'slice-failed': [
+    'The origin did not deliver a slice, so the request passed through.',
+    'Look for failed range requests in the log of the origin.',
+  ],
+  'slices-unavailable': [
+    'The store for slices is missing, full or down.',
+    'Bind an R2 bucket as `ROUNDEL_SLICES`. Self-hosted, check the disk of the state directory.',
+  ],
   'too-many-tags': ['The response has too many cache tags.', 'Send fewer or shorter tags.'],
   'no-memory': [
     'The body did not fit in the memory budget.',

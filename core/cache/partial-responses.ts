@@ -46,7 +46,8 @@ export function rangeRefusal(
 
 /** Returns the range that the stored body covers, which may be all of it. `bodyBytes` is the length of that body. */
 export function storedRange(stored: StoredResponse, bodyBytes: number): ContentRange {
-  return stored.part ?? { first: 0, last: bodyBytes - 1, completeBytes: bodyBytes };
+  const completeBytes = stored.sliced?.bytes ?? bodyBytes;
+  return stored.part ?? { first: 0, last: completeBytes - 1, completeBytes };
 }
 
 /** The length that the body must have according to the range in its headers. Null without a range. */

@@ -41,6 +41,8 @@ export type ReusePolicy = Pick<
 > & {
   /** Without it, responses of earlier releases are used only if their key parts are equal to the request's. */
   readonly legacy?: LegacyRules | undefined;
+  /** The head of a longer sliced response is a miss. Default 0, as for an edge that does not know slices. */
+  readonly maxSlicedBytes?: number | undefined;
 };
 
 /** What a shard must know about a route to use responses of earlier releases (legacy-responses.ts). */

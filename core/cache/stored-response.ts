@@ -5,6 +5,13 @@ import type { ContentRange } from '../http/caching/ranges.ts';
 import type { SelectingFields } from '../http/caching/vary.ts';
 import type { Fields } from '../http/fields.ts';
 
+/** A body that is kept in slices, outside the shard (storing/slices.ts). */
+export interface SlicedBody {
+  /** Random, and part of each slice's name. */
+  readonly generation: string;
+  readonly bytes: number;
+}
+
 export interface StoredResponse {
   readonly status: number;
   /**
@@ -14,6 +21,8 @@ export interface StoredResponse {
   readonly fields: Fields;
   /** The bytes of the representation that the body contains (RFC 9111 §3.3); null = all. */
   readonly part: ContentRange | null;
+  /** Present in the head of a sliced response, whose stored body is empty. */
+  readonly sliced?: SlicedBody;
   /** The request's values of the headers that Vary names; empty without Vary. */
   readonly vary: SelectingFields;
   /**
@@ -109,23 +118,29 @@ export function freshMsOf(text: string): number | null {
 }
 
 /**
- * Version of the text that shards store; text with another one cannot be read. Parts have their own number, because
- * code that does not know parts must not take one for a complete response.
+ * Version of the text that shards store; text with another one cannot be read. Parts and heads have their own numbers,
+ * because code that does not know them must not take one for a complete response.
  */
 const FORMAT = 2;
 const FORMAT_OF_PART = 3;
+const FORMAT_OF_HEAD = 4;
+
+function formatOf(part: ContentRange | null, sliced: SlicedBody | undefined): number {
+  if (sliced !== undefined) return FORMAT_OF_HEAD;
+  return part === null ? FORMAT : FORMAT_OF_PART;
+}
 
 export function encodeStored(stored: StoredResponse): string {
-  return JSON.stringify({ format: stored.part === null ? FORMAT : FORMAT_OF_PART, ...stored });
+  return JSON.stringify({ format: formatOf(stored.part, stored.sliced), ...stored });
 }
 
 /** Reads what `encodeStored` wrote. Throws for anything else. */
 export function decodeStored(text: string): StoredResponse {
   const { format, part = null, ...stored } = JSON.parse(text) as StoredResponse & { format: unknown };
-  const isOurs = format === (part === null ? FORMAT : FORMAT_OF_PART);
+  const isOurs = format === formatOf(part, stored.sliced);
   if (!isOurs || !Array.isArray(stored.fields)) {
     throw new Error(
-      `Cannot read a stored response of format ${JSON.stringify(format)}: this code reads ${FORMAT} and ${FORMAT_OF_PART}`,
+      `Cannot read a stored response of format ${JSON.stringify(format)}: this code reads ${FORMAT} to ${FORMAT_OF_HEAD}`,
     );
   }
   return { ...stored, part };

@@ -34,6 +34,7 @@ export const DETAIL_DEFAULTS = {
   problem: NO_REASON,
   reason: NO_REASON,
   to: NO_REASON,
+  url: '',
   backMs: 0,
   count: 0,
   dueAt: 0,
@@ -430,7 +431,7 @@ export const CATALOGUE = {
   },
   'cache-bypassed': {
     severity: 'warning',
-    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`',
+    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`, no store for `slices` or no more `subrequests`',
     message: ({ subject }: With<'count'>) =>
       `requests bypassed the cache, because ${plain(subject)} was unavailable`,
     repeats: 'by-type',
@@ -438,8 +439,14 @@ export const CATALOGUE = {
       subject: 'cache',
       requests: { effect: 'bypassed the cache', cause: 'unavailable' },
       todo: () =>
-        'Watch the load on your origins. Caching resumes when the shards respond and the memory budget has room',
+        'Watch the load on your origins. Caching resumes when the shards respond, and the memory budget and the store for slices have room',
     },
+  },
+  'slicing-paused': {
+    severity: 'warning',
+    when: 'the [slices](large-files.md) of `detail.url` keep belonging to other versions, so it passes through for ten minutes',
+    message: ({ url }: With<'url'>) =>
+      `${plain(url)} is not cached for ten minutes, because its ETag keeps changing or its origin ignores ranges`,
   },
 
   'backup-completed': {

@@ -43,6 +43,8 @@ export interface TelemetryBatch {
   readonly inFlight?: InFlight;
   readonly cacheUse?: CacheUseCount;
   /** Version 0.2.0 does not send the following fields. Request counts and durations of routes are in `requests`. */
+  /** Slices that were read from their store, and from an origin. */
+  readonly slices?: { readonly hit: number; readonly miss: number };
   readonly traffic?: SummaryData;
   readonly notCached?: readonly NotCachedCount[];
   readonly truncated?: readonly TruncatedCount[];

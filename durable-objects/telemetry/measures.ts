@@ -13,6 +13,7 @@ const SETS_MAX = {
   notCached: 2_000,
   truncated: 1_000,
   refusals: 50,
+  slices: 2,
   purges: 20,
   purgeDuration: 20,
 } as const;
@@ -65,6 +66,7 @@ export function measuresOf(batch: TelemetryBatch): Measures {
   for (const { route, reason, cache, count: by } of notCached) count('notCached', [route, reason, cache], by);
   for (const { route, pool, backend, code, count: by } of truncated)
     count('truncated', [route, pool, backend, code], by);
+  for (const [result, by] of Object.entries(batch.slices ?? {})) count('slices', [result], by);
   for (const { name, labels, count: by, durationsMs } of measures) {
     if (name === 'refusals') count('refusals', labels, by);
     else {

@@ -49,7 +49,7 @@ function check(bytes: Uint8Array): Checked {
   const backends = Object.values(parsed.config.pools).flatMap((pool) => pool.backends);
   const bindings = [...new Set(backends.flatMap(({ binding }) => binding ?? []))];
   // Offline it is unknown whether the bindings exist, so assume that they do.
-  const env = Object.fromEntries(bindings.map((name) => [name, { fetch() {} }]));
+  const env = Object.fromEntries([...bindings, 'ROUNDEL_SLICES'].map((name) => [name, { fetch() {} }]));
   const warnings = warningsAbout(parsed, env);
   const secrets = secretNamesOf(parsed.config);
   const notChecked = [

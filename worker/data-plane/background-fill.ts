@@ -45,8 +45,11 @@ export function startBackgroundFill(
     receivedAt,
   };
   const decision = decideBackgroundFill(exchange, route.cache, route.cache.maxObjectBytes);
-  if (decision.type === 'skip')
-    return decision.reason === null ? null : { detail: decision.reason, onRangeDone: null };
+  if (decision.type === 'skip') {
+    // With slices, the plan to store the response has the more exact reason.
+    const detail = route.cache.maxSlicedBytes > 0 ? null : decision.reason;
+    return detail === null ? null : { detail, onRangeDone: null };
+  }
   if (!edge.backgroundFills.begin(key, edge.now())) return null;
   const reservation = edge.budget.reserve(decision.bytesMax);
   if (reservation === null) {

@@ -2,6 +2,7 @@
 // store, respond. Each result of a step has a name, and the same words appear in Cache-Status, in the counters and in
 // `explain`. A rewritten request passes through it again, from the route on (rewrite-request.ts).
 
+import { isHead } from '../../core/cache/storing/slices.ts';
 import { corsDecisionOf, routePreflight } from '../../core/config/routing/cors-routing.ts';
 import {
   bodyLimitAfter,
@@ -49,7 +50,14 @@ import { fieldsOf } from './request/headers.ts';
 import { isWebSocketHandshake } from './request/outbound-fields.ts';
 import { reportIgnoredAddress } from './request/report-address.ts';
 import { RequestContext, type RequestState, requestIdOf } from './request/request-context.ts';
-import { addAffinityCookie, respondFromCache, respondFromOrigin, respondFromStale } from './respond.ts';
+import {
+  addAffinityCookie,
+  noteHead,
+  noteStale,
+  respondFromCache,
+  respondFromOrigin,
+  respondFromStale,
+} from './respond.ts';
 import { followRewrite } from './rewrite-request.ts';
 import { applyRules, withoutPassword } from './rules/apply-rules.ts';
 import { checkBodySize } from './rules/check-body-size.ts';
@@ -57,6 +65,7 @@ import { applyAdmission } from './rules/check-forward-auth.ts';
 import { applyRouteHeaders } from './rules/route-headers.ts';
 import { RuledRoute } from './rules/ruled-route.ts';
 import { selectPool } from './select-pool.ts';
+import { type Pipeline, SlicedRequest } from './sliced-request.ts';
 import { startSpeculativeLookup } from './speculative-lookup.ts';
 import { store, storeRevalidated } from './store.ts';
 
@@ -275,8 +284,13 @@ function serveWithRangeCheck(ctx: RequestContext): HandlerResult | Promise<Handl
     : serveFromCacheOrOrigin(ctx);
 }
 
+const PIPELINE: Pipeline = { serve: serveFromCacheOrOrigin, forward: serveFromOrigin };
+
 /** Serves the request from the cache if possible, otherwise from an origin. */
-function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<HandlerResult> {
+function serveFromCacheOrOrigin(
+  ctx: RequestContext,
+  slicing = ctx.route.cache.maxSlicedBytes > 0 ? new SlicedRequest(ctx, PIPELINE) : null,
+): HandlerResult | Promise<HandlerResult> {
   const { edge, snapshot, target, route, method, state } = ctx;
   const lookup = lookUpInCache(ctx);
   return thenSync(lookup, (cached) => {
@@ -286,12 +300,17 @@ function serveFromCacheOrOrigin(ctx: RequestContext): HandlerResult | Promise<Ha
     );
     if (cached.type === 'hit') {
       refreshInBackground(ctx, cached);
+      if (slicing !== null && isHead(cached.stored)) {
+        const { stored, ttlSeconds, collapsed = false } = cached;
+        return slicing.respond(stored, { type: 'hit', ttlSeconds, collapsed }, null);
+      }
       const response = respondFromCache(ctx, cached, lookup instanceof Promise ? edge.now() : ctx.startedAt);
       freeCopiedBody(cached);
       return response;
     }
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
-    return cached.type === 'shed' ? shedError(edge) : serveFromOrigin(ctx, cached);
+    if (cached.type === 'shed') return shedError(edge);
+    return slicing === null ? serveFromOrigin(ctx, cached, null) : slicing.serveMiss(cached);
   });
 }
 
@@ -302,18 +321,27 @@ function shedError({ random }: Edge): EdgeError {
   return { code: 'cache-overloaded', detail, retryAfterSeconds };
 }
 
-async function serveFromOrigin(ctx: RequestContext, cached: Miss): Promise<HandlerResult> {
+async function serveFromOrigin(
+  ctx: RequestContext,
+  cached: Miss,
+  slicing: SlicedRequest | null,
+): Promise<HandlerResult> {
   reportIgnoredAddress(ctx);
   const stopRenewing = holdLease(ctx, cached);
   try {
     const pool = await selectPool(ctx);
     const origin = await forward(ctx, cached, pool);
     if (origin.type === 'failed') return origin.error;
-    if (origin.type === 'from-stale')
-      return respondFromStale(ctx, origin, await storeRevalidated(ctx, origin));
+    if (origin.type === 'from-stale') {
+      const isStored = await storeRevalidated(ctx, origin);
+      if (slicing === null || !isHead(origin.stored)) return respondFromStale(ctx, origin, isStored);
+      return slicing.respond(origin.stored, noteStale(ctx, origin, isStored), origin.origin);
+    }
     const backgroundFill = startBackgroundFill(ctx, cached, origin);
     const invalidation = await invalidate(ctx, cached, origin);
     const stored = store(ctx, cached, origin, backgroundFill);
+    if (slicing !== null && stored.head && cached.type === 'forward')
+      return slicing.respond(await stored.head, noteHead(ctx, cached, origin), origin);
     // Awaiting the removal ensures that a client that has seen a page withdrawn is not served it again.
     if (stored.plan.type === 'none') await stored.plan.removal;
     return await respondFromOrigin(ctx, cached, origin, { ...stored, invalidation });

@@ -48,7 +48,7 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
     return;
   }
   // A stream belongs to the client. A 304 would be useless without the body, so the whole response is fetched then.
-  const canRevalidate = body instanceof Uint8Array && bodyBytes > 0;
+  const canRevalidate = body instanceof Uint8Array && (bodyBytes > 0 || stored.sliced !== undefined);
   const cached: CacheForward = {
     type: 'forward',
     key: refresh.key,
@@ -104,7 +104,8 @@ export async function fetchForCache(
     discard(origin.body);
   } else {
     // The copy for the shard is made while the body passes.
-    const { body, plan } = store(ctx, cached, origin);
+    const { body, plan, head } = store(ctx, cached, origin);
+    if (head) await head;
     const willBeStored = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
     const bytesMax = willBeStored ? ctx.route.cache.maxObjectBytes : 0;
     if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;

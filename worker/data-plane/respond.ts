@@ -3,7 +3,11 @@
 
 import { fallbackFieldsToClient, fallbackOf } from '../../core/cache/fallback.ts';
 import { withOwnCookies } from '../../core/cache/own-cookies.ts';
-import { isPlainFullRequest, respondFromStored } from '../../core/cache/serving/respond.ts';
+import {
+  isPlainFullRequest,
+  respondFromStored,
+  type ServedResponse,
+} from '../../core/cache/serving/respond.ts';
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import { withoutRange } from '../../core/cache/storing/range-fill.ts';
 import { appendCacheStatus, type CacheStatus } from '../../core/http/caching/cache-status.ts';
@@ -15,7 +19,7 @@ import { encodeBookmark } from '../../core/replication/client/bookmark.ts';
 import type { OriginResult } from './attempts/make-attempt.ts';
 import type { StoredBody } from './bodies/body-source.ts';
 import { SharedBodyReader } from './bodies/send-shared.ts';
-import type { CacheHit, Miss } from './cache/cache-result.ts';
+import type { CacheForward, CacheHit, Miss } from './cache/cache-result.ts';
 import type { FromStale } from './cache/from-stale.ts';
 import { hitHeaders } from './cache/hit-headers.ts';
 import type { Invalidation } from './cache/purge-keys.ts';
@@ -59,7 +63,13 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
 }
 
 export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): Response {
-  const { cached, origin, stored, body, bodyBytes, reason } = fromStale;
+  const { origin, stored, body, bodyBytes } = fromStale;
+  return fromStored(ctx, { stored, body, bodyBytes }, noteStale(ctx, fromStale, isStored), origin);
+}
+
+/** Records that a stale response is served, and returns its Cache-Status. */
+export function noteStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): CacheStatus {
+  const { cached, origin, stored, reason } = fromStale;
   ctx.state.stored = stored;
   ctx.state.isFallback = fallbackOf(stored) !== null;
   if (origin?.response.status === 304) {
@@ -72,7 +82,7 @@ export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isSt
       response: { status: stored.status, fields },
     });
   }
-  const cacheStatus: CacheStatus = {
+  return {
     type: 'forward',
     forward: cached.forward,
     ...(origin ? { forwardStatus: origin.response.status } : {}),
@@ -80,7 +90,36 @@ export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isSt
     collapsed: cached.skipsOrigin ?? false,
     ...detailOf(cached.forward, reason),
   };
-  return fromStored(ctx, { stored, body, bodyBytes }, cacheStatus, origin);
+}
+
+/** Records that a response is stored as a head, and returns its Cache-Status. */
+export function noteHead(ctx: RequestContext, cached: CacheForward, { response }: OriginResult): CacheStatus {
+  const { forward, reason } = cached;
+  noteMiss(ctx, { lookupReason: reason, notStored: null, stored: ctx.state.stored, response });
+  return {
+    type: 'forward',
+    forward,
+    forwardStatus: response.status,
+    stored: true,
+    ...detailOf(forward, reason),
+  };
+}
+
+/** Responds from the head of a sliced response. `origin` is the response that has brought or confirmed it. */
+export async function respondFromHead(
+  ctx: RequestContext,
+  head: StoredResponse,
+  reply: ServedResponse,
+  body: BodyInit | null,
+  cacheStatus: CacheStatus,
+  origin: OriginResult | null,
+): Promise<Response> {
+  ctx.state.stored = head;
+  const isSuccess = origin !== null && origin.response.status < 400;
+  const fields = withOwnCookies(reply.fields, isSuccess ? origin.response.fields : null, ctx.route.cache);
+  const headers = headersOf(clientFields(ctx, fields, head.receivedAt, cacheStatus, origin));
+  if (isSuccess) ctx.state.cookie = await cookieFor(ctx, origin);
+  return new Response(body, { status: reply.status, headers, encodeBody: 'manual' });
 }
 
 export async function respondFromOrigin(

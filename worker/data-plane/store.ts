@@ -3,6 +3,7 @@
 // response again after a 304.
 
 import { fallbackOf } from '../../core/cache/fallback.ts';
+import { type Head, isHead } from '../../core/cache/storing/slices.ts';
 import { variantOf } from '../../core/cache/storing/storable.ts';
 import { overwrites } from '../../core/cache/storing/supersede.ts';
 import { idleLimitMs } from '../../core/idle-limit.ts';
@@ -19,7 +20,7 @@ import { updateByHead } from './cache/head-update.ts';
 import { releaseLeaseInBackground } from './cache/lease.ts';
 import { shareBypass } from './cache/shard-bypass.ts';
 import { abandonFill } from './cache/superseded.ts';
-import { isBodyComplete } from './origin/first-bytes.ts';
+import { cancelBody, isBodyComplete } from './origin/first-bytes.ts';
 import { hasNoContent } from './origin/origin-message.ts';
 import type { RequestContext } from './request/request-context.ts';
 import { recipientOf } from './resume-body.ts';
@@ -37,6 +38,8 @@ export interface Stored {
   readonly backgroundFill: BackgroundFill | null;
   /** The body for the client. */
   readonly body: BodyInit | null;
+  /** Set if the body is left to slices. Resolves when the shard has the head, or has refused it. */
+  readonly head?: Promise<Head>;
 }
 
 export function store(
@@ -51,6 +54,13 @@ export function store(
   // Without a memory reservation, the response is stored only if memory becomes available later.
   const plan: FillPlan = filling?.hasMemory === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') state.stored = plan.stored;
+  if (plan.type === 'fill' && isHead(plan.stored)) {
+    const { stored } = plan;
+    cancelBody(response, origin.first);
+    done();
+    const head = Promise.resolve(finishFill(ctx, plan, { type: 'complete', bytes: [] })).then(() => stored);
+    return { plan, backgroundFill, body: null, head };
+  }
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not report when they close.
     done();
@@ -126,5 +136,7 @@ export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale
   shareFill(ctx, plan, buffered.body);
   const filled = finishFill(ctx, plan, { type: 'complete', bytes: buffered.segments });
   if (filled) ctx.executionCtx.waitUntil(filled.finally(buffered.close));
+  // Range requests that wait for a head look it up as soon as this one goes on.
+  if (isHead(stored)) await filled;
   return true;
 }

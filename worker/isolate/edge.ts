@@ -7,6 +7,7 @@ import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
+import type { UnstableFiles } from '../../core/cache/unstable-files.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
@@ -53,6 +54,7 @@ export interface Edge {
   readonly affinitySigner: AffinitySigner | null;
   readonly speculativeLookups: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
+  readonly unstableFiles: UnstableFiles;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly flights: Flights;

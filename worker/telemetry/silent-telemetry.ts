@@ -13,6 +13,8 @@ const SILENT: Record<keyof TelemetryRecorder, unknown> = {
   event: nothing,
   shardIncident: nothing,
   recordNoMemory: nothing,
+  recordSlice: nothing,
+  recordSliceBypass: nothing,
   failure: nothing,
   shardOperation: nothing,
   shardWork: nothing,

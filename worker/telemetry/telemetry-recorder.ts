@@ -115,6 +115,7 @@ export class TelemetryRecorder {
   readonly #requests: DurationCounts<RequestLabels>;
   readonly #attempts: DurationCounts<AttemptLabels>;
   readonly #measures: DurationCounts<MeasureLabels>;
+  #slices: { hit: number; miss: number } | null = null;
   readonly #cacheUse = new CacheUse();
   #unreported = 0;
   #countedAt = Number.NEGATIVE_INFINITY;
@@ -200,6 +201,18 @@ export class TelemetryRecorder {
   /** Counts a response that did not fit in the memory budget. */
   recordNoMemory(executionCtx: Background): void {
     this.#countIncident('cache-bypassed', 'memory', executionCtx, { reason: 'no-memory' });
+  }
+
+  /** A download outlasts the count of its request, so this schedules a flush. */
+  recordSlice(result: 'hit' | 'miss', executionCtx: Background): void {
+    this.#slices ??= { hit: 0, miss: 0 };
+    this.#slices[result]++;
+    this.#ensureLeader(executionCtx);
+  }
+
+  /** Counts a download that went on without slices, for lack of `subject`. */
+  recordSliceBypass(subject: 'slices' | 'subrequests', executionCtx: Background): void {
+    this.#countIncident('cache-bypassed', subject, executionCtx);
   }
 
   #countIncident(
@@ -338,6 +351,7 @@ export class TelemetryRecorder {
       this.#eventsDropped === 0 &&
       explanations.length === 0 &&
       this.#measures.isEmpty &&
+      this.#slices === null &&
       this.diagnostics.isEmpty &&
       this.#work === NO_WORK;
     if (isEmpty && !this.#isInFlightReportDue(inFlightCounts)) return null;
@@ -384,6 +398,7 @@ export class TelemetryRecorder {
       })),
       inFlight: inFlightCounts,
       ...(cacheUse === null ? {} : { cacheUse }),
+      ...(this.#slices && { slices: this.#slices }),
       ...this.diagnostics.take(),
     };
     // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
@@ -391,6 +406,7 @@ export class TelemetryRecorder {
     this.#lastReported = { at: now(), inFlight: String(inFlightCounts) };
     this.#unreported = 0;
     this.#events = [];
+    this.#slices = null;
     this.#incidents.clear();
     this.#failures = new Map();
     this.#eventsDropped = 0;

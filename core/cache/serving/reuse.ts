@@ -18,6 +18,7 @@ import type { ReusePolicy } from '../policy.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-response.ts';
 import { tagsToOffer } from '../storing/offer-variants.ts';
+import { hasSeveralRanges } from '../storing/slices.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
 import { hasValidator } from '../validators.ts';
 import { canServe } from './respond.ts';
@@ -94,6 +95,11 @@ function reuseOf(
   // 401) does not reach a client with credentials, unless the origin allows it.
   if (fieldLines(request.fields, 'authorization').length > 0 && !selected.servesAuthorized) {
     return miss('request', 'authorization');
+  }
+  if (selected.sliced !== undefined) {
+    if (selected.sliced.bytes > (policy.maxSlicedBytes ?? 0)) return miss('uri-miss', 'uri-miss');
+    if (request.method === 'GET' && hasSeveralRanges(request.fields, selected.sliced.bytes))
+      return miss('bypass', 'range');
   }
   const bounded = withinMaxTtl(selected, policy);
   if (!canServe(bounded, request, nowMs)) return decideExtension(bounded, index, request, nowMs);

@@ -41,12 +41,21 @@ export function evaluateHeadResponse(
   // "receives a 200 (OK) response"; and if the resource is gone, the stored response is outdated too.
   if (head.status === 404 || head.status === 410) return { type: 'outdated' };
   if (head.status !== 200 || stored.status !== 200) return { type: 'unrelated' };
-  if (!agrees(stored, lengthBytes, head.fields)) return { type: 'outdated' };
-  const { keyParts, vary } = stored;
+  if (!agrees(stored, stored.sliced?.bytes ?? lengthBytes, head.fields)) return { type: 'outdated' };
+  const { keyParts, vary, sliced } = stored;
   const { requestedAt, receivedAt } = head;
   const fields = updatedFields(stored.fields, head);
   const identity = identityOf(head.request, [...keyParts, ...vary]);
-  const context = { keyParts, vary, part: null, identity, isConfirmed: true, requestedAt, receivedAt };
+  const context = {
+    keyParts,
+    vary,
+    part: null,
+    sliced,
+    identity,
+    isConfirmed: true,
+    requestedAt,
+    receivedAt,
+  };
   const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
   if (decision.type === 'not-stored') return { type: 'outdated' };
   return { type: 'renewed', stored: decision.stored, variant: decision.variant, keepMs: decision.keepMs };

@@ -54,7 +54,8 @@ export function tagsToOffer(request: KeyedRequest, stored: readonly StoredRespon
 function mayBeOffered(stored: StoredResponse, { fields, keyParts }: KeyedRequest): boolean {
   const tag = entityTagOf(stored.fields);
   if (tag === null || tag.weak || stored.part !== null || stored.status !== 200) return false;
-  if (!isSameSelection(stored.keyParts, keyParts)) return false;
+  // Two heads must not share slices, since requests for either would fill them.
+  if (stored.sliced !== undefined || !isSameSelection(stored.keyParts, keyParts)) return false;
   const personal = ['cookie', 'authorization', ...unkeyedIdentityHeaders(keyParts)];
   if (stored.vary.some(([name]) => personal.includes(name))) return false;
   if (fieldLines(fields, 'authorization').length > 0 && !stored.servesAuthorized) return false;

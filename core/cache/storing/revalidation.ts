@@ -65,11 +65,11 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
   if (!confirms(stored, notModified)) return { type: 'mismatch' };
   const { requestedAt, receivedAt, request = { fields: [] } } = notModified;
   const fields = updatedFields(stored.fields, notModified);
-  const { keyParts, part } = stored;
+  const { keyParts, part, sliced } = stored;
   const vary = varyOf(stored, varyNames(fields), request.fields);
   if (isUndecodable(vary)) return { type: 'mismatch' };
   const identity = identityOf(request, [...keyParts, ...vary]);
-  const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };
+  const context = { keyParts, vary, part, sliced, identity, isConfirmed: true, requestedAt, receivedAt };
   const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
   if (decision.type === 'storable') {
     const { stored: freshened, variant, keepMs } = decision;

@@ -25,7 +25,7 @@ import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../partial-res
 import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
-import { isRedirect, type StoredResponse } from '../stored-response.ts';
+import { isRedirect, type SlicedBody, type StoredResponse } from '../stored-response.ts';
 import { boundedFreshUntil } from '../ttl-bounds.ts';
 import { hasValidator } from '../validators.ts';
 import { isUnusual } from './unusual-request.ts';
@@ -127,6 +127,8 @@ export interface ResponseContext {
   readonly vary: SelectingFields;
   /** The part that a 206 contains; null = the body is complete. */
   readonly part: ContentRange | null;
+  /** The slices of a head that the origin has confirmed. */
+  readonly sliced?: SlicedBody | undefined;
   /** The identity of the request that fetched or revalidated the response. */
   readonly identity: RequestIdentity;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
@@ -221,6 +223,7 @@ export function evaluateResponse(
     status,
     fields: kept,
     part: context.part,
+    ...(context.sliced && { sliced: context.sliced }),
     vary: context.vary,
     keyParts: context.keyParts,
     requestedAt: context.requestedAt,

@@ -100,7 +100,7 @@ function fullResponseStatus({ status }: { readonly status: number }): number {
   return status === 206 ? 200 : status;
 }
 
-function forbidsSharing({ response }: Exchange, { targetedFields }: CachePolicy): boolean {
+export function forbidsSharing({ response }: Exchange, { targetedFields }: CachePolicy): boolean {
   const { control } = responseControl(response.fields, targetedFields);
   return namesDirective(control, 'no-store') || limitedTo(control, 'private') === 'all';
 }

@@ -7,14 +7,23 @@ import { addresses } from './site-rules-schema.ts';
 const parameter = z.string().min(1).max(128);
 const seconds = z.int().min(0).max(31_536_000);
 
+export const OBJECT_BYTES_DEFAULT = 2_097_152;
+
 export const cacheSchema = z.strictObject({
   enabled: z.boolean().default(false).describe('Enables caching.'),
   maxObjectBytes: z
     .int()
     .min(1)
     .max(26_214_400)
-    .default(2_097_152)
+    .default(OBJECT_BYTES_DEFAULT)
     .describe('Maximum body size to cache, in bytes.'),
+  maxSlicedBytes: z
+    .int()
+    .min(0)
+    .default(0)
+    .describe(
+      'Maximum size in bytes of a larger body to cache in slices, such as a video. Must exceed `maxObjectBytes`. 0 = off.',
+    ),
   storeOnSecondRequest: z
     .boolean()
     .default(false)

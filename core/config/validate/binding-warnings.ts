@@ -1,8 +1,20 @@
-// Warns about backends whose binding the Worker lacks. A deployment can add or remove one at any time, so this is no
-// reason to refuse a configuration.
+// Warns about backends and settings whose binding the Worker lacks. A deployment can add or remove one at any time, so
+// this is no reason to refuse a configuration.
 import { BINDING_ADVICE, bindingProblem } from '../../origins/binding.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+
+/** `env`: the Worker's bindings. A self-hosted edge keeps slices in its state directory. O(routes). */
+export function warnAboutSliceStore({ routes }: Config, env: object, warn: ReportIssue): void {
+  if ('ROUNDEL_SLICES' in env || 'ROUNDEL_ONE_MACHINE' in env) return;
+  routes.forEach(({ cache }, index) => {
+    if (!cache.enabled || cache.maxSlicedBytes === 0) return;
+    warn(
+      ['routes', index, 'cache', 'maxSlicedBytes'],
+      'has no effect on Cloudflare without an R2 bucket: bind one as ROUNDEL_SLICES',
+    );
+  });
+}
 
 /** `env`: the Worker's bindings. O(backends). */
 export function warnAboutBindings({ pools }: Config, env: object, warn: ReportIssue): void {

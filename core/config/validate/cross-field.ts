@@ -1,6 +1,7 @@
 // Validation rules that involve several fields. They read the raw document, so that one response names every mistake,
 // even if the schema refuses some field too.
 
+import { OBJECT_BYTES_DEFAULT } from '../schema/cache-schema.ts';
 import { checkCors } from '../schema/cors-schema.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
@@ -66,6 +67,7 @@ export function crossFieldErrors(document: unknown): FieldError[] {
       const cachePath = [...path, 'cache'];
       refuseRepeatedNames(getOwn(cache, 'targetedFields'), [...cachePath, 'targetedFields'], refuse);
       checkTtlBounds(cache, cachePath, refuse);
+      checkSlicedBytes(cache, cachePath, refuse);
       const keyHeaders = getOwn(getOwn(cache, 'key'), 'headers');
       refuseRepeatedNames(keyHeaders, [...cachePath, 'key', 'headers'], refuse);
       for (const side of ['request', 'response']) {
@@ -94,6 +96,16 @@ function checkTtlBounds(cache: unknown, path: Path, refuse: ReportIssue): void {
   const [min, max] = [getOwn(cache, 'minTtlSeconds'), getOwn(cache, 'maxTtlSeconds')];
   if (typeof min === 'number' && typeof max === 'number' && min > max) {
     refuse([...path, 'minTtlSeconds'], `must be at most maxTtlSeconds, ${max} s`);
+  }
+}
+
+function checkSlicedBytes(cache: unknown, path: Path, refuse: ReportIssue): void {
+  const [whole, sliced] = [
+    getOwn(cache, 'maxObjectBytes') ?? OBJECT_BYTES_DEFAULT,
+    getOwn(cache, 'maxSlicedBytes'),
+  ];
+  if (typeof whole === 'number' && typeof sliced === 'number' && sliced > 0 && sliced <= whole) {
+    refuse([...path, 'maxSlicedBytes'], `must be 0 or exceed maxObjectBytes, ${whole} bytes`);
   }
 }
 

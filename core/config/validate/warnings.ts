@@ -9,7 +9,7 @@ import { colocatedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
 import { warnAboutAffinity } from './affinity-warnings.ts';
 import { warnAboutBalancing } from './balancing-warnings.ts';
-import { warnAboutBindings } from './binding-warnings.ts';
+import { warnAboutBindings, warnAboutSliceStore } from './binding-warnings.ts';
 import { warnAboutFailureHandling } from './failure-warnings.ts';
 import { warnAboutJurisdiction } from './jurisdiction-warnings.ts';
 import { warnAboutBackends } from './pool-warnings.ts';
@@ -45,7 +45,14 @@ export function warningsAbout(
   warnAboutBindings(config, env, warn);
   warnAboutServerNames(config, env, warn);
   warnAboutJurisdiction(config, document, env, warn);
-  warnAtWrittenPaths({ config, document }, (merged, found) => findWarnings(config, merged, found), warn);
+  warnAtWrittenPaths(
+    { config, document },
+    (merged, found) => {
+      findWarnings(config, merged, found);
+      warnAboutSliceStore(config, env, found);
+    },
+    warn,
+  );
   warnAboutRefreshTimeouts(config, env, warn);
   const last = warnings[WARNINGS_MAX - 1];
   if (last === undefined || count === WARNINGS_MAX) return warnings;

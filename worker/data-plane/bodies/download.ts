@@ -7,7 +7,7 @@ import type { BodySource } from './body-source.ts';
 export const WRITE_BYTES_MAX = 131_072;
 
 /** Why a body broke off, if the client is not the cause. */
-export type Truncation = 'origin-aborted' | 'origin-silent' | 'cache-aborted';
+export type Truncation = 'origin-aborted' | 'origin-silent' | 'origin-changed' | 'cache-aborted';
 
 export interface Client {
   readonly executionCtx: ExecutionContext;
@@ -56,18 +56,23 @@ export class Download {
     }
   }
 
-  /** Sends the next `bytes` of `source`, or all that is left, and ends both. */
-  async finishFrom(source: BodySource, bytes = Number.POSITIVE_INFINITY): Promise<void> {
+  /** Sends the next `bytes` of `source`, or all that is left, and ends both. Returns why `source` broke off, if it did. */
+  async finishFrom(source: BodySource, bytes = Number.POSITIVE_INFINITY): Promise<Truncation | undefined> {
     this.onBreak = () => source.cancel();
+    let cause: Truncation | undefined;
     for (let left = bytes; left > 0 && !this.#isBroken; ) {
       const piece = await source.next();
-      if (piece.type === 'cut') this.truncate(source.isStored ? 'cache-aborted' : piece.reason);
+      if (piece.type === 'cut' && !this.#isBroken) {
+        cause = source.isStored ? 'cache-aborted' : piece.reason;
+        this.truncate(cause);
+      }
       if (piece.type !== 'bytes') break;
       await this.write(piece.bytes.subarray(0, left));
       left -= piece.bytes.byteLength;
     }
     source.cancel();
     await this.close();
+    return cause;
   }
 
   async close(): Promise<void> {

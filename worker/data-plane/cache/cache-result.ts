@@ -118,7 +118,9 @@ export function cacheDecisionOf(method: string, result: CacheResult): CacheDecis
       return { decision: 'off', reason: 'caching is off for this route' };
     case 'hit': {
       const { ttlSeconds } = result;
-      const reason = ttlSeconds >= 0 ? `fresh for ${ttlSeconds} s` : `stale for ${-ttlSeconds} s`;
+      const age = ttlSeconds >= 0 ? `fresh for ${ttlSeconds} s` : `stale for ${-ttlSeconds} s`;
+      const { sliced } = result.stored;
+      const reason = sliced ? `${age}, ${sliced.bytes} bytes in slices, each fetched when first read` : age;
       const fallback = fallbackOf(result.stored);
       return {
         decision: 'hit',

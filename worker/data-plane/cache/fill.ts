@@ -11,7 +11,8 @@ import { storedTagsOf } from '../../../core/cache/purging/purge-marks.ts';
 import { encodeStored, type StoredResponse } from '../../../core/cache/stored-response.ts';
 import { type CombinedRanges, combineRanges } from '../../../core/cache/storing/combine-ranges.ts';
 import { decidePostStorable } from '../../../core/cache/storing/post-response.ts';
-import { decideStorable, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
+import { asWhole, isHead, slicingRefusal, wholeBytesOf } from '../../../core/cache/storing/slices.ts';
+import { decideStorable, type Exchange, type NotStoredReason } from '../../../core/cache/storing/storable.ts';
 import type { Superseding } from '../../../core/cache/storing/supersede.ts';
 import { isEventStream } from '../../../core/http/event-stream.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
@@ -25,6 +26,7 @@ import type { BodyEnd, BufferOptions } from '../bodies/body-source.ts';
 import { bufferStored } from '../bodies/buffer-stored.ts';
 import { recordOutgrown } from '../diagnostics/diagnose-request.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { sliceStoreOf } from '../slices/slice-store.ts';
 import type { CacheForward, CacheResult, PartialEntry } from './cache-result.ts';
 import { holdBackgroundLease, holdsLease, releaseLease, reportProgress } from './lease.ts';
 import { cacheFillInMemory } from './memory-lookup.ts';
@@ -73,7 +75,7 @@ export function planFill(
   const plan = planToFill(ctx, cached, origin);
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
-  if (plan.type === 'none') return { plan, keep: null };
+  if (plan.type === 'none' || isHead(plan.stored)) return { plan, keep: null };
   const { key, token } = plan;
   const keep = bufferOptionsFor(ctx, origin, {
     share: (body) => shareFill(ctx, plan, body),
@@ -125,9 +127,12 @@ export function bufferOptionsFor(
 function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginResult): FillPlan {
   const { request, route, fields, credentials, edge } = ctx;
   const { response, requestedAt, receivedAt, sentFields = fields } = origin;
-  const joined = joinedWith(ctx, cached.part, origin);
+  // Parts of a larger file would only replace each other, so the length of the whole counts.
+  const bytes = wholeBytesOf(response, response.bodyBytes) ?? 0;
+  const isLarge = bytes > route.cache.maxObjectBytes;
+  const joined = isLarge ? null : joinedWith(ctx, cached.part, origin);
   const { status, fields: responseFields } = joined?.response ?? response;
-  const exchange = {
+  const received = {
     request: { method: request.method, fields: sentFields, credentials, isAlias: ctx.keyedUrl.isAlias },
     response: { status, fields: responseFields },
     keyParts: ctx.keyPartsIn(origin.pool),
@@ -136,29 +141,46 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   };
   const fallback = ctx.fallbackNameOf(origin.pool);
   if (isFailedOverByRetry(ctx, fallback)) edge.uncacheable.add(keyOfFailedOverFetch(cached.key));
+  const refusal = isLarge ? whyNotSliced(ctx, received, bytes) : null;
+  const isSliced = isLarge && refusal === null;
+  const exchange = isSliced ? asWhole(received, bytes) : received;
   const decision = decideStorable(exchange, route.cache);
   const superseding = supersedingOf(cached, exchange, decision, route.cache);
-  const isTooLarge = response.bodyBytes !== null && response.bodyBytes > route.cache.maxObjectBytes;
-  if (decision.type === 'not-stored' || isTooLarge) {
+  if (decision.type === 'not-stored' || refusal !== null) {
     const isRequestSpecific = decision.type === 'not-stored' && REQUEST_SPECIFIC_REASONS.has(decision.reason);
-    if (isTooLarge || !isRequestSpecific) rememberUncacheable(ctx, cached.key, fallback);
+    if (refusal !== null || !isRequestSpecific) rememberUncacheable(ctx, cached.key, fallback);
     const leased = { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null };
     const removal = abandonFill(ctx, leased, superseding !== 'unaffected');
-    return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : 'too-large', removal };
+    return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : refusal, removal };
   }
   edge.uncacheable.delete(keyInPool(cached.key, fallback));
-  const { stored, variant, keepMs } = decision;
+  const { variant, keepMs } = decision;
+  // The generation is never derived from the ETag, which an origin may reuse after a purge.
+  const stored = isSliced
+    ? { ...decision.stored, sliced: { generation: crypto.randomUUID(), bytes } }
+    : decision.stored;
   const join = joined && cached.part && { ...joined, part: cached.part };
   const plan = planToStore(
     ctx,
     cached,
     { stored, variant, keepMs, superseding },
-    { expectedBytes: declaredRangeBytes(response), join, isStored: false },
+    { expectedBytes: isSliced ? 0 : declaredRangeBytes(response), join, isStored: false },
   );
   if (plan.type === 'fill') return plan;
   // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
   const isSuperseded = superseding === 'withdrawn' || (superseding === 'replaced' && cached.lease !== null);
   return { ...plan, removal: abandonFill(ctx, cached, isSuperseded) };
+}
+
+function whyNotSliced(
+  { edge, route, keyedUrl }: RequestContext,
+  exchange: Exchange,
+  bytes: number,
+): string | null {
+  const refusal = slicingRefusal(exchange, bytes, route.cache.maxSlicedBytes);
+  if (refusal !== null) return refusal;
+  if (sliceStoreOf(edge.env) === undefined) return 'slices-unavailable';
+  return edge.unstableFiles.has(keyedUrl.key, edge.now()) ? 'unstable-etag' : null;
 }
 
 function rememberUncacheable(ctx: RequestContext, key: string, fallback: string | null): void {

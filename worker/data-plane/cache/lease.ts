@@ -78,7 +78,7 @@ function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void 
   };
 }
 
-function startRenewingLease(
+export function startRenewingLease(
   ctx: RequestContext,
   key: string,
   lease: FillToken,

@@ -12,11 +12,17 @@ const policies = new WeakMap<Route, ReusePolicy>();
 export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; route: Route }): ReusePolicy {
   let policy = policies.get(route);
   if (policy === undefined) {
-    const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds } = route.cache;
+    const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds, maxSlicedBytes } = route.cache;
     const routedSince =
       snapshot.routedSince?.[snapshot.config.routes.indexOf(route)] ?? Number.MAX_SAFE_INTEGER;
     const legacy = legacyRulesOf(route, routedSince);
-    policy = { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds, legacy };
+    policy = {
+      requestDirectives,
+      staleWhileRevalidateSeconds,
+      maxTtlSeconds,
+      legacy,
+      ...(maxSlicedBytes > 0 && { maxSlicedBytes }),
+    };
     policies.set(route, policy);
   }
   return policy;

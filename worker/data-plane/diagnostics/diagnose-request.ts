@@ -51,14 +51,19 @@ export function noteMiss(ctx: RequestContext, seen: Omit<MissSeen, 'request'>): 
 export function recordOutgrown(ctx: RequestContext, reason: 'too-large' | 'no-memory'): void {
   const { state, edge, executionCtx } = ctx;
   if (state.isBackground || state.notCached !== null) return;
-  const seen = { at: edge.now(), route: state.route, url: nameOf(ctx), cache: state.cache };
-  edge.telemetry.diagnostics.notCached(seen, { reason, header: null });
+  const seen = { at: edge.now(), route: state.route, url: urlNameIn(ctx), cache: state.cache };
+  const lacksLength = reason === 'too-large' && ctx.route.cache.maxSlicedBytes > 0;
+  edge.telemetry.diagnostics.notCached(seen, {
+    reason: lacksLength ? 'not-sliceable' : reason,
+    header: null,
+  });
   edge.telemetry.scheduleFlush(executionCtx);
 }
 
 const TRUNCATIONS: Readonly<Record<Truncation, (source: string) => string>> = {
   'origin-aborted': (source) => `${source} closed the connection before the end of the response body`,
   'origin-silent': (source) => `${source} stopped sending the response body for longer than timeouts.idleMs`,
+  'origin-changed': (source) => `${source} had another version of the file than the one that was being sent`,
   'cache-aborted': () => 'The cache could not deliver the whole response body',
 };
 
@@ -89,7 +94,7 @@ function lineOf(
     at,
     id: state.id,
     method: (ctx?.method ?? request.method).slice(0, METHOD_CHARACTERS_MAX),
-    url: ctx === null ? redactedUrl(url, edge) : nameOf(ctx),
+    url: ctx === null ? redactedUrl(url, edge) : urlNameIn(ctx),
     status,
     durationMs: at - startedAt,
     route,
@@ -106,7 +111,7 @@ function lineOf(
 }
 
 /** On a cached route, the URL is spelled as in the list of top URLs. */
-function nameOf(ctx: RequestContext): string {
+export function urlNameIn(ctx: RequestContext): string {
   const { cache } = ctx.state;
   const isKeyed = cache !== 'none' && cache !== 'method';
   return redactedUrl(isKeyed ? urlOf(ctx.keyedUrl.key) : ctx.forwarded.canonicalUrl, ctx.edge);

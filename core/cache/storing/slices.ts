@@ -1,0 +1,129 @@
+// Decides how a response above `maxObjectBytes` is cached: as a head in its shard, which has the headers and names a
+// generation, and as immutable slices of that generation in a store that may lose any of them. A purge removes only the
+// head. The next one has another generation, so the old slices are unreachable even if the origin reuses the ETag.
+
+import { strongMatch } from '../../http/caching/etag.ts';
+import { type ByteRange, requestedRanges } from '../../http/caching/ranges.ts';
+import { type Fields, fieldValue } from '../../http/fields.ts';
+import { fallbackOf } from '../fallback.ts';
+import { PART_FIELDS, partOf } from '../partial-responses.ts';
+import type { CachePolicy } from '../policy.ts';
+import type { SlicedBody, StoredResponse } from '../stored-response.ts';
+import { entityTagOf } from '../validators.ts';
+import { withoutRange } from './range-fill.ts';
+import { decideStorable, type Exchange, type ReceivedResponse } from './storable.ts';
+import { decideSuperseding, forbidsSharing } from './supersede.ts';
+
+/** Part of the stored format: a slice's name does not state its offset. */
+export const SLICE_BYTES = 4_194_304;
+
+/** Cloudflare allows a request 10,000 subrequests. The rest is for retries and for the last request to the origin. */
+export const SUBREQUESTS_MAX = 9_000;
+
+export type Head = StoredResponse & { readonly sliced: SlicedBody };
+
+export const isHead = (stored: StoredResponse): stored is Head => stored.sliced !== undefined;
+
+export interface Slice extends ByteRange {
+  readonly name: string;
+}
+
+/** The slice that contains the byte at `offset`. */
+export function sliceAt({ generation, bytes }: SlicedBody, offset: number): Slice {
+  const index = Math.floor(offset / SLICE_BYTES);
+  const first = index * SLICE_BYTES;
+  return { name: `${generation}/${index}`, first, last: Math.min(first + SLICE_BYTES, bytes) - 1 };
+}
+
+/** The length of the whole representation, also if the response has only a part of it. Null if it is unknown. */
+export function wholeBytesOf({ status, fields }: ReceivedResponse, bodyBytes: number | null): number | null {
+  return (status === 206 ? partOf(fields)?.completeBytes : undefined) ?? bodyBytes;
+}
+
+export function hasSeveralRanges(fields: Fields, wholeBytes: number): boolean {
+  const requested = requestedRanges(fieldValue(fields, 'range') ?? '', wholeBytes);
+  return requested.type === 'ranges' && requested.ranges.length > 1;
+}
+
+/** Returns why a response above `maxObjectBytes` cannot be sliced, or null if it can, provided that it is storable. */
+export function slicingRefusal(
+  { request, response: { status, fields }, keyParts }: Exchange,
+  wholeBytes: number,
+  maxSlicedBytes: number,
+): 'too-large' | 'range' | 'not-sliceable' | null {
+  if (wholeBytes > maxSlicedBytes) return 'too-large';
+  if (hasSeveralRanges(request.fields, wholeBytes)) return 'range';
+  const hasRanges =
+    status === 206
+      ? fieldValue(request.fields, 'range') !== undefined && partOf(fields) !== null
+      : status === 200 && /(?:^|,)\s*bytes\s*(?:,|$)/i.test(fieldValue(fields, 'accept-ranges') ?? '');
+  // RFC 9111 §3.4: ranges may be combined only if they have the same strong validator.
+  const isVersioned = entityTagOf(fields)?.weak === false;
+  return hasRanges && isVersioned && fallbackOf({ keyParts }) === null ? null : 'not-sliceable';
+}
+
+/** In a 206 these describe the part. */
+const FIELDS_OF_PART = [...PART_FIELDS, 'content-digest', 'content-md5'];
+
+/** The exchange as it would have been without a range, so that the rules for whole responses decide. */
+export function asWhole(exchange: Exchange, wholeBytes: number): Exchange {
+  const { request, response } = exchange;
+  if (response.status !== 206) return exchange;
+  const fields = response.fields.filter(([name]) => !FIELDS_OF_PART.includes(name));
+  return {
+    ...exchange,
+    request: { ...request, fields: withoutRange(request.fields) },
+    response: { status: 200, fields: [...fields, ['content-length', String(wholeBytes)]] },
+  };
+}
+
+/** The request headers for a range of the head's version. `fields` has no range and no conditions. */
+export function fieldsForRange(fields: Fields, head: Head, { first, last }: ByteRange): Fields {
+  return [
+    ...fields,
+    ['range', `bytes=${first}-${last}`],
+    ['if-range', fieldValue(head.fields, 'etag') ?? ''],
+  ];
+}
+
+export type RangeVerdict =
+  /** The bytes belong to the head, and every client may get them. */
+  | 'shared'
+  /** They belong to the head, but the rules on storing keep them from other clients. */
+  | 'own'
+  /** The origin has another version, has withdrawn the file, or does not send the range. The head must go. */
+  | 'changed'
+  /** The response says nothing about the file. */
+  | 'failed';
+
+/** Judges the origin's response to `fieldsForRange`. The caller must check the length of the body. O(fields). */
+export function judgeRange(
+  head: Head,
+  range: ByteRange,
+  exchange: Exchange,
+  policy: CachePolicy,
+): RangeVerdict {
+  const { status, fields } = exchange.response;
+  if (fallbackOf(exchange) !== null) return 'failed';
+  if (status !== 206 && status !== 416) {
+    const superseding = decideSuperseding(head, exchange, decideStorable(exchange, policy), policy);
+    return status === 200 || superseding === 'withdrawn' ? 'changed' : 'failed';
+  }
+  const part = partOf(fields);
+  const [theirs, ours] = [entityTagOf(fields), entityTagOf(head.fields)];
+  const isSame =
+    status === 206 &&
+    theirs !== null &&
+    ours !== null &&
+    strongMatch(theirs, ours) &&
+    fieldValue(fields, 'content-encoding') === fieldValue(head.fields, 'content-encoding') &&
+    part?.first === range.first &&
+    part.last === range.last &&
+    part.completeBytes === head.sliced.bytes;
+  // A private response must not go out under the headers of a public one.
+  if (!isSame || forbidsSharing(exchange, policy)) return 'changed';
+  const decision = decideStorable(asWhole(exchange, head.sliced.bytes), policy);
+  if (decision.type === 'not-stored') return 'own';
+  const variesByMore = decision.stored.vary.some(([name]) => !head.vary.some(([known]) => known === name));
+  return variesByMore ? 'changed' : 'shared';
+}
