@@ -10,7 +10,7 @@ import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { ADDRESS_FILE } from '../admin/connection.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
-import { measureDisk, serveDiskSpace } from '../supervision/disk-service.ts';
+import { measureForShards, serveDiskSpace } from '../supervision/disk-service.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
 import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
@@ -124,7 +124,8 @@ async function start(options: StartOptions): Promise<void> {
   const backups =
     options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
   undo.push(() => backups?.close());
-  const disk = await serveDiskSpace(() => measureDisk(state.path));
+  let sliceBytes = () => 0;
+  const disk = await serveDiskSpace(() => measureForShards(state, sliceBytes()));
   undo.push(disk.close);
 
   let config: InitialConfig | null = file;
@@ -186,6 +187,7 @@ async function start(options: StartOptions): Promise<void> {
     await edge.workerd.stop();
     edge = await serve(isLimited);
   }
+  sliceBytes = edge.sliceBytes;
   const events = new EventPoster(edge);
   connectEvents(events);
   const supervisor = new Supervisor({ edge, events, notify, drainSeconds: options.drainSeconds });

@@ -2,10 +2,11 @@
 // (durable-objects/directory/host-disk.ts), since workerd cannot measure it. It listens on a loopback port, because a
 // full disk may have no space for a Unix socket.
 import { once } from 'node:events';
-import { statfs } from 'node:fs/promises';
+import { stat, statfs } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { createServer } from '../support/http.ts';
 import { sentenceOf } from '../support/start-error.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
 
 export interface MeasuredDisk {
   readonly freeBytes: number;
@@ -21,6 +22,19 @@ export interface DiskService {
 export async function measureDisk(path: string): Promise<MeasuredDisk> {
   const { bavail, blocks, bsize } = await statfs(path);
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+/** Slices are deleted as the disk fills up, so their space counts as free, unless they have a volume of their own. */
+export async function measureForShards(
+  { path, slicesFolder }: Pick<StateFolder, 'path' | 'slicesFolder'>,
+  sliceBytes: number,
+): Promise<MeasuredDisk> {
+  const [disk, state, slices] = await Promise.all([
+    measureDisk(path),
+    stat(path),
+    stat(slicesFolder).catch(() => null),
+  ]);
+  return { ...disk, freeBytes: disk.freeBytes + (slices?.dev === state.dev ? sliceBytes : 0) };
 }
 
 export async function serveDiskSpace(measure: () => Promise<MeasuredDisk>): Promise<DiskService> {

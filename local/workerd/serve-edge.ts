@@ -12,6 +12,7 @@ import { bracketed, type Control, callEdge, type EdgeResponse, reachable } from 
 import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
+import { startSliceKeeper } from './slice-keeper.ts';
 import type { StateFolder } from './state-folder.ts';
 import { hasReplicas, replicasFolder } from './stored-objects.ts';
 import type { WorkerdConfigInput } from './workerd-config.ts';
@@ -59,6 +60,8 @@ export interface ServedEdge {
   readonly processes: readonly ServedProcess[];
   readonly control: Control;
   readonly files: DamagedFiles;
+  /** The size of the slices on disk. */
+  sliceBytes(): number;
 }
 
 export interface ServedProcess {
@@ -148,6 +151,7 @@ async function startProcesses(
   const wrangler = readWranglerConfig();
   const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
   const withSources = sourceFrames(bundle);
+  const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => control(path, call));
   const processes = await EdgeProcesses.create({
     roles,
     state,
@@ -160,7 +164,7 @@ async function startProcesses(
       wrangler: { ...wrangler, compatibilityFlags },
       preventEviction: options.preventEviction,
       objectsFolder: state.objectsFolder,
-      slicesFolder: state.slicesFolder,
+      slices,
       variables: Object.keys(variables),
       network: options.network,
       backupsSocket: options.backupsSocket,
@@ -215,7 +219,11 @@ async function startProcesses(
       redisPort: processes.redisPort,
       urls: processes.ports.map((port) => `http://${bracketed(reachable(host))}:${port}`),
       prefix,
-      workerd: { pid: first.pid, stop: () => processes.stop(), kill9: () => processes.kill9() },
+      workerd: {
+        pid: first.pid,
+        stop: () => processes.stop().finally(slices.close),
+        kill9: () => processes.kill9().finally(slices.close),
+      },
       processes: [first, ...others].map((running, number) => ({
         first: running,
         ownSocket: processes.ownSocket(number),
@@ -227,9 +235,11 @@ async function startProcesses(
       })),
       control,
       files,
+      sliceBytes: slices.storedBytes,
     };
   } catch (error) {
     await processes.kill9();
+    slices.close();
     throw error;
   }
 }

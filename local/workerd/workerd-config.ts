@@ -17,6 +17,7 @@ import {
   othersBinding,
   sharedNamespace,
 } from './multi-process-config.ts';
+import type { SliceKeeper } from './slice-keeper.ts';
 import { uniqueKeyOf } from './stored-objects.ts';
 
 export interface WorkerdConfigInput {
@@ -31,8 +32,8 @@ export interface WorkerdConfigInput {
   readonly redisAddress?: string | undefined;
   /** Absolute folder of the Durable Objects' storage. */
   readonly objectsFolder: string;
-  /** Absolute folder of the slices of large responses. Without it, they are not cached. */
-  readonly slicesFolder?: string | undefined;
+  /** Without it, large responses are not cached. */
+  readonly slices?: Pick<SliceKeeper, 'folder' | 'address' | 'key'>;
   /** Folder in which the configuration will lie: module files are named relative to it. */
   readonly configFolder: string;
   /** Names of environment variables that become bindings of the same name. */
@@ -83,6 +84,16 @@ const connectionsService = (script: string, wrangler: WranglerConfig) => `(name 
       durableObjectNamespaces = [(className = "ConnectionPool", ephemeralLocal = void, preventEviction = true)]
     ))`;
 
+const SLICE_BINDINGS = [
+  '(name = "SLICE_FOLDER", service = "slices")',
+  '(name = "SLICE_KEEPER", service = "slice-keeper")',
+];
+
+const sliceServices = ({ folder, address, key }: NonNullable<WorkerdConfigInput['slices']>) => [
+  `(name = "slices", disk = (path = ${text(folder)}, writable = true))`,
+  `(name = "slice-keeper", external = (address = ${text(address)}, http = (injectRequestHeaders = [(name = "Authorization", value = ${text(key)})])))`,
+];
+
 /** Cap'n Proto text. The unique keys must never change: storage is found by them. */
 export function workerdConfig(input: WorkerdConfigInput): string {
   const {
@@ -91,7 +102,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     multiProcess,
     backupsSocket,
     diskAddress,
-    slicesFolder,
+    slices,
     connections,
     network = (): EdgeNetwork => ({}),
   } = input;
@@ -122,7 +133,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
-    ...(slicesFolder ? ['(name = "SLICE_FOLDER", service = "slices")'] : []),
+    ...(slices ? SLICE_BINDINGS : []),
     ...(network(edge).bindings ?? []),
     ...(multiProcess && multiProcess.otherSockets.length > 0 ? [othersBinding(multiProcess)] : []),
   ];
@@ -178,7 +189,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
     ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
-    ...(slicesFolder ? [`(name = "slices", disk = (path = ${text(slicesFolder)}, writable = true))`] : []),
+    ...(slices ? sliceServices(slices) : []),
     ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];
   const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;

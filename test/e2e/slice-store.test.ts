@@ -1,11 +1,12 @@
 // One contract for both slice stores: R2 on miniflare, and workerd's disk service in the state directory.
 import { createHash } from 'node:crypto';
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { onMiniflare } from '../support/on-miniflare.ts';
 import { startProduct } from '../support/product.ts';
 import { SLICES_ENTRY, type SliceCalls, sliceCalls } from '../support/slice-calls.ts';
+import { waitUntil } from '../support/wait-until.ts';
 
 const SLICE = 4 * 1024 * 1024;
 const bytesOf = (seed: string, outputLength = SLICE) =>
@@ -121,6 +122,34 @@ describe('the folder of slices', () => {
     writeFileSync(join(store.folder, 'blocked'), '');
     await expect(store.put('blocked/0', bytesOf('blocked'))).rejects.toThrow('503');
   });
+});
+
+it('keeps the most recently read slices within cache.slicesBytesMax', async ({ onTestFinished }) => {
+  const limitOf = (slices: number) => ({ cache: { slicesBytesMax: slices * 1_100 } });
+  const product = await startProduct({ entry: SLICES_ENTRY, config: limitOf(3), edges: 2 });
+  onTestFinished(product.stop);
+  const [one, other] = [sliceCalls(product.url), sliceCalls(product.urls[1] ?? '')];
+  const put = (generation: string) => one.put(`${generation}/0`, bytesOf(generation, 1_000));
+  const stored = () => readdirSync(join(product.stateDir, 'slices')).sort().join();
+  for (const generation of 'abc') await put(generation);
+  const writtenAt = statSync(join(product.stateDir, 'slices/c/0')).mtimeMs;
+  // A read does not wait long for its report, and the clock of files is coarse.
+  await waitUntil(async () => {
+    await other.get('a/0', 1_000);
+    return statSync(join(product.stateDir, 'slices/a/0')).mtimeMs > writtenAt + 10;
+  });
+  await put('d');
+  expect(stored()).toBe('a,c,d');
+
+  await product.kill9();
+  await product.restart();
+  await put('e');
+  expect(stored()).toBe('a,d,e');
+  expect(await one.get('d/0', 1_000)).toEqual(bytesOf('d', 1_000));
+
+  await product.configure(limitOf(0));
+  await waitUntil(() => stored() === '');
+  await expect(put('f')).rejects.toThrow('cache.slicesBytesMax');
 });
 
 it('is no store without a binding, or with a variable of its name', async ({ onTestFinished }) => {

@@ -25,6 +25,7 @@ import { refusalsSchema } from './refusals-schema.ts';
 import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
 import { type JsonSchema, ROUTE_DEFAULTS_DESCRIPTION, writtenRouteSchemas } from './route-json-schema.ts';
 import { routeSchema } from './route-schema.ts';
+import { DEFAULT_SLICES_BYTES_MAX } from './slices-limit.ts';
 import { slowStartSchema, strategySchema } from './strategy-schema.ts';
 import { accessLogSchema, alertsSchema } from './telemetry-schema.ts';
 
@@ -276,6 +277,14 @@ const cacheSizeSchema = z.strictObject({
     .describe(
       'A shard that has stored this many new responses in a row, of which few were read again, detects a ' +
         'crawl: while that lasts, it stores a new URL only on its second request. 0 = off.',
+    ),
+  slicesBytesMax: z
+    .int()
+    .min(0)
+    .default(DEFAULT_SLICES_BYTES_MAX)
+    .describe(
+      'Self-hosted: size in bytes of all slices of large responses on disk. Beyond it the least recently read are ' +
+        'deleted. It has no effect on Cloudflare.',
     ),
 });
 

@@ -102,7 +102,7 @@ function replyTo(
     routes: [],
     shards,
     staleness: { boundMs: 5_000, configMs },
-    cache: { shardBytesMax: 1_048_576, crawlThreshold: 0 },
+    cache: { shardBytesMax: 1_048_576, crawlThreshold: 0, slicesBytesMax: 0 },
     l1: { bytesMax: 0 },
     accessLog: { sampleRatio: 0, query: [], headers: [] },
     alerts: [],

@@ -1,10 +1,13 @@
 // Where the slices of large responses are kept: an R2 bucket or, self-hosted, a folder behind workerd's disk service.
 // Either may lose or damage any slice, so each is stored with a checksum of its name and bytes.
+import { within } from '../../../runtime/waiting.ts';
 
 export interface SliceStoreEnv {
   readonly ROUNDEL_SLICES?: R2Bucket;
   /** workerd's disk service for `slices` in the state directory. */
   readonly SLICE_FOLDER?: Fetcher;
+  /** Limits the size of that folder: local/workerd/slice-keeper.ts. */
+  readonly SLICE_KEEPER?: Fetcher;
 }
 
 export interface SliceStore {
@@ -15,15 +18,19 @@ export interface SliceStore {
 }
 
 const CHECKSUM_BYTES = 4;
+const ADMIT_TIMEOUT_MS = 5_000;
+/** A lost report only makes a slice look older than it is. */
+const REPORT_TIMEOUT_MS = 100;
 
 /** Returns undefined without a binding. */
 export function sliceStoreOf({
   ROUNDEL_SLICES: bucket,
   SLICE_FOLDER: folder,
+  SLICE_KEEPER: keeper,
 }: SliceStoreEnv): SliceStore | undefined {
   // A plain variable with that name is not a bucket.
   if (typeof bucket?.createMultipartUpload === 'function') return inBucket(bucket);
-  return typeof folder?.fetch === 'function' ? inFolder(folder) : undefined;
+  return typeof folder?.fetch === 'function' && keeper ? inFolder(folder, keeper) : undefined;
 }
 
 function inBucket(bucket: R2Bucket): SliceStore {
@@ -41,17 +48,24 @@ function inBucket(bucket: R2Bucket): SliceStore {
 }
 
 /** A file is the slice followed by its checksum. The service replaces files atomically, but does not sync them. */
-function inFolder(folder: Fetcher): SliceStore {
+function inFolder(folder: Fetcher, keeper: Fetcher): SliceStore {
+  const tell = (action: 'admit' | 'use', name: string, length: number) =>
+    keeper.fetch(`http://keeper/${action}/${name}?size=${length + CHECKSUM_BYTES}`, { method: 'POST' });
+  const reportUse = (name: string, length: number) =>
+    within(tell('use', name, length), REPORT_TIMEOUT_MS).catch(() => null);
   return {
     async get(name, length) {
       const response = await folder.fetch(`http://slices/${name}`);
       if (!response.ok || Number(response.headers.get('Content-Length')) !== length + CHECKSUM_BYTES)
         return void (await response.body?.cancel());
-      const file = await response.arrayBuffer();
+      const [file] = await Promise.all([response.arrayBuffer(), reportUse(name, length)]);
       const bytes = new Uint8Array(file, 0, length);
       return new DataView(file).getUint32(length) === (await checksumOf(name, bytes)) ? bytes : undefined;
     },
     async put(name, bytes) {
+      const room = await within(tell('admit', name, bytes.length), ADMIT_TIMEOUT_MS);
+      if (!room?.ok)
+        throw new Error((await room?.text()) || 'the main process did not grant room for a slice');
       const checksum = new DataView(new ArrayBuffer(CHECKSUM_BYTES));
       checksum.setUint32(0, await checksumOf(name, bytes));
       // A stream joins the two without a copy of the slice.
@@ -64,6 +78,8 @@ function inFolder(folder: Fetcher): SliceStore {
       });
       const { ok, status } = await folder.fetch(`http://slices/${name}`, { method: 'PUT', body });
       if (!ok) throw new Error(`the folder of slices answered ${status}`);
+      // Other writes may have evicted it before its file existed.
+      await reportUse(name, bytes.length);
     },
   };
 }

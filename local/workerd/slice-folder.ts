@@ -1,0 +1,110 @@
+// Keeps the folder of slices within its limit, and away from the disk space that the shards need, by deleting the least
+// recently used files. Their modification times hold that order across restarts, since access times may be disabled.
+import { lstat, readdir, rm, rmdir, utimes } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+/** Above the disk monitor's threshold, so that all slices are gone before it warns. */
+export const RESERVED_BYTES = 1024 ** 3;
+
+export interface SliceLimits {
+  bytesMax(): Promise<number>;
+  /** Of the folder's file system. */
+  freeBytes(): Promise<number>;
+}
+
+const ignore = (): void => {};
+
+export class SliceFolder {
+  readonly #path: string;
+  readonly #limits: SliceLimits;
+  /** By name, least recently used first. A file that has gone by other means counts until its turn comes. */
+  #sizes = new Map<string, number>();
+  #bytes = 0;
+  #lastTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(path: string, limits: SliceLimits) {
+    this.#path = path;
+    this.#limits = limits;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Finds the files that it does not know: those of earlier runs, and those that a killed workerd left half written. */
+  scan(): Promise<void> {
+    return this.#inTurn(async () => {
+      const list = (folder: string) => readdir(join(this.#path, folder)).catch(() => []);
+      const found: { name: string; size: number; usedAt: number }[] = [];
+      for (const generation of await list('')) {
+        for (const index of await list(generation)) {
+          const name = `${generation}/${index}`;
+          const file = this.#sizes.has(name) ? null : await lstat(join(this.#path, name)).catch(ignore);
+          if (file?.isFile()) found.push({ name, size: file.size, usedAt: file.mtimeMs });
+        }
+      }
+      const known = this.#sizes;
+      this.#sizes = new Map();
+      this.#bytes = 0;
+      for (const { name, size } of found.sort((a, b) => a.usedAt - b.usedAt)) this.#count(name, size);
+      for (const [name, size] of known) this.#count(name, size);
+    });
+  }
+
+  /** Makes room for a file that is about to be written. Resolves with the reason if there is none. */
+  admit(name: string, size: number): Promise<string | null> {
+    return this.#inTurn(async () => {
+      const refusal = await this.#makeRoom(size);
+      if (refusal === null) this.#count(name, size);
+      return refusal;
+    });
+  }
+
+  /** The file was read or written. */
+  async use(name: string, size: number): Promise<void> {
+    this.#count(name, size);
+    const now = new Date();
+    await utimes(join(this.#path, name), now, now).catch(ignore);
+  }
+
+  /** Applies a lower limit, and gives way to whatever else fills the disk. */
+  async trim(): Promise<void> {
+    await this.#inTurn(async () => this.#sizes.size > 0 && this.#makeRoom(0));
+  }
+
+  async #makeRoom(size: number): Promise<string | null> {
+    const bytesMax = await this.#limits.bytesMax();
+    const onDisk = (await this.#limits.freeBytes()) + this.#bytes - RESERVED_BYTES;
+    const capacity = Math.max(0, Math.min(bytesMax, onDisk));
+    if (size > capacity)
+      return size > bytesMax
+        ? 'cache.slicesBytesMax is less than a slice'
+        : 'less than 1 GiB of the disk is free';
+    for (const name of this.#sizes.keys()) {
+      if (this.#bytes + size <= capacity) break;
+      this.#forget(name);
+      await rm(join(this.#path, name)).catch(ignore);
+      // This fails while the generation has other slices.
+      await rmdir(join(this.#path, dirname(name))).catch(ignore);
+    }
+    return null;
+  }
+
+  #count(name: string, size: number): void {
+    this.#forget(name);
+    this.#sizes.set(name, size);
+    this.#bytes += size;
+  }
+
+  #forget(name: string): void {
+    this.#bytes -= this.#sizes.get(name) ?? 0;
+    this.#sizes.delete(name);
+  }
+
+  /** One at a time, or two would each free the same shortfall. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const turn = this.#lastTurn.then(work);
+    this.#lastTurn = turn.catch(ignore);
+    return turn;
+  }
+}

@@ -1,0 +1,85 @@
+// The service at which all workerd processes ask for room before they write a slice, and report the slices that they
+// use (worker/data-plane/slices/slice-store.ts). The bytes do not pass through it. It listens on a loopback port,
+// because a full disk may have no space for a Unix socket.
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { statfs } from 'node:fs/promises';
+import type { AddressInfo } from 'node:net';
+import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/schema/slices-limit.ts';
+import { createServer } from '../support/http.ts';
+import { type Control, clientOf } from './call-edge.ts';
+import { SliceFolder } from './slice-folder.ts';
+
+export interface SliceKeeper {
+  readonly folder: string;
+  /** HOST:PORT */
+  readonly address: string;
+  /** The value of `Authorization`, since other users of this machine can reach the port. */
+  readonly key: string;
+  storedBytes(): number;
+  close(): void;
+}
+
+const TRIM_INTERVAL_MS = 1_000;
+const SCAN_INTERVAL_MS = 600_000;
+const LIMIT_TTL_MS = 2_000;
+const CALL = /^\/(admit|use)\/([\w-]+\/\d+)\?size=(\d+)$/;
+
+export async function startSliceKeeper(folder: string, control: Control): Promise<SliceKeeper> {
+  const slices = new SliceFolder(folder, {
+    bytesMax: configuredLimit(control),
+    async freeBytes() {
+      const space = await statfs(folder).catch(() => null);
+      // Some file systems report no sizes.
+      return space?.blocks ? space.bavail * space.bsize : Infinity;
+    },
+  });
+  const key = randomUUID();
+  const server = createServer({ keepAliveTimeout: 0 }, async ({ url = '', headers }, response) => {
+    const [, action, name, size] = CALL.exec(url) ?? [];
+    if (name === undefined || headers.authorization !== key) return void response.writeHead(400).end();
+    const refusal = await (action === 'use'
+      ? slices.use(name, Number(size))
+      : slices.admit(name, Number(size)));
+    response.writeHead(refusal ? 507 : 204).end(refusal ?? undefined);
+  });
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  void slices.scan();
+  const timers = [
+    setInterval(() => void slices.trim(), TRIM_INTERVAL_MS).unref(),
+    setInterval(() => void slices.scan(), SCAN_INTERVAL_MS).unref(),
+  ];
+  return {
+    folder,
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    key,
+    storedBytes: () => slices.bytes,
+    close() {
+      for (const timer of timers) clearInterval(timer);
+      server.close().closeAllConnections();
+    },
+  };
+}
+
+/** While the edge does not respond, the last known limit applies. The default would delete what a higher one keeps. */
+function configuredLimit(control: Control): () => Promise<number> {
+  const api = clientOf((path, call) => control(path, { ...call, timeoutMs: LIMIT_TTL_MS }));
+  let [limit, version, expiresAt] = [Infinity, -1, 0];
+  return async () => {
+    if (performance.now() < expiresAt) return limit;
+    try {
+      // The document may be large, so it is read only after a change.
+      if ((await api.history()).versions[0]?.version !== version) {
+        const current = await api.config();
+        [limit, version] = [
+          current.config.cache?.slicesBytesMax ?? DEFAULT_SLICES_BYTES_MAX,
+          current.version,
+        ];
+      }
+    } catch {
+      // The next call after the TTL tries again.
+    }
+    expiresAt = performance.now() + LIMIT_TTL_MS;
+    return limit;
+  };
+}
