@@ -7,8 +7,8 @@ import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
 import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
-import { type Found, LOOKUP_TIMEOUT_MS } from '../core/discovery/lookup-state.ts';
-import { monitorVantagesOf } from '../core/discovery/members.ts';
+import { type Found, LOOKUP_TIMEOUT_MS, type LookupStatus } from '../core/discovery/lookup-state.ts';
+import { type Member, monitorVantagesOf } from '../core/discovery/members.ts';
 import { membersOfKeys, type Registration } from '../core/discovery/registrations.ts';
 import { defaultResolvers } from '../core/discovery/resolvers.ts';
 import type { SuspicionReply } from '../core/load-balancing/health/suspicion-throttle.ts';
@@ -37,12 +37,7 @@ import {
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import { awaitMajority } from './health-monitor/vantage-majority.ts';
-import type {
-  BackendProbeState,
-  HealthMonitorRpc,
-  LookupStatus,
-  ProbeRound,
-} from './interfaces/health-monitor.ts';
+import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
 import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
@@ -108,7 +103,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     this.#finder = new MemberFinder({
       stored: this.#store.readLookup(),
       write: (stored) => this.#store.writeLookup(stored),
-      lookUp: (discovery) => this.#lookUp(discovery),
+      lookUp: (discovery, known) => this.#lookUp(discovery, known),
       report: (discovery, findings) => {
         const { pool = '', vantage = '' } = this.#assignment ?? {};
         return directoryOf(this.env).reportMembers(pool, vantage, discovery, findings);
@@ -225,7 +220,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     await this.#scheduleAlarm();
   }
 
-  async #lookUp(discovery: Discovery): Promise<Found> {
+  async #lookUp(discovery: Discovery, known: readonly Member[]): Promise<Found> {
     if (discovery.type === 'kv') {
       const registrations = await within(this.readRegistrations(discovery), LOOKUP_TIMEOUT_MS);
       if (registrations === null)
@@ -236,6 +231,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     return findInDns(
       discovery,
       queryAt(discovery.resolvers ?? defaultResolvers(this.env.ROUNDEL_SYSTEM_RESOLVERS)),
+      known,
     );
   }
 

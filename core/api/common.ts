@@ -9,7 +9,13 @@ export type Infer<Schema extends z.ZodType> = DeepReadonly<z.output<Schema>>;
 
 export const readableTime = z.string().describe('The same time as text: `2026-05-01T12:00:00.000Z`.');
 
-export const fieldErrors = z.array(z.object({ path: z.string(), message: z.string() }));
+export const fieldErrors = z.array(
+  z.object({
+    path: z.string(),
+    message: z.string(),
+    expected: z.literal('number').optional().describe('Only if a string stands where a number belongs.'),
+  }),
+);
 
 export const problemSchema = z
   .object({

@@ -97,6 +97,7 @@ export const healthSchema = z
                 state,
                 lastProbeAt: z.int().nullable().describe('Epoch ms.'),
                 lastError: z.string().nullable(),
+                isTimeout: z.literal(true).optional().describe('Only if the last health check timed out.'),
                 lastProofAt: z
                   .int()
                   .nullable()
@@ -126,7 +127,9 @@ export const healthSchema = z
             emptySince: z
               .int()
               .nullable()
-              .describe('Since when lookups find nothing, epoch ms; null once that is believed.'),
+              .describe(
+                'Since when lookups find nothing, epoch ms; null if the last one found a backend or failed.',
+              ),
             skipped: z.array(z.string()).describe('Up to 100 keys or records that cannot be used, and why.'),
           })
           .optional()

@@ -44,7 +44,7 @@ export interface ConfigChangeContext {
   readonly current: ConfigVersion;
   /** The current version with its defaults. */
   currentConfig(): Config;
-  /** What service discovery has found, for the preview. Default: nothing. */
+  /** What service discovery has found, for the preview and for advice. Default: nothing. */
   readonly members?: MembersByPool;
   findVersion(version: number): ConfigDocument | null;
   /** `shards` in the file that was adopted last. */
@@ -82,7 +82,7 @@ export type ConfigChangePlan =
     }
   | Invalid
   | { readonly type: 'version-conflict'; readonly current: number }
-  | { readonly type: 'not-found'; readonly what: string };
+  | { readonly type: 'not-found'; readonly what: string; readonly advice?: string };
 
 interface Invalid {
   readonly type: 'invalid';
@@ -105,7 +105,7 @@ export function planConfigChange(
 ): ConfigChangePlan {
   const { current, env } = context;
   const edited = applyEdit(current.config, edit, (version) => context.findVersion(version));
-  if (edited.type === 'not-found') return edited;
+  if (edited.type === 'not-found') return { ...edited, ...adviceOnMember(edit, context.members) };
   if (ifMatch !== null && !ifMatch.includes(current.version)) {
     return { type: 'version-conflict', current: current.version };
   }
@@ -156,6 +156,20 @@ export function planConfigChange(
     resize,
     warnings,
     newWarnings,
+  };
+}
+
+/** A member is not copied into the document unasked, because there it would outlast its record or key. */
+function adviceOnMember(edit: ConfigEdit, members: MembersByPool = {}): { advice: string } | null {
+  if (!('backend' in edit) || !Object.hasOwn(members, edit.pool)) return null;
+  const member = members[edit.pool]?.find(({ id }) => id === edit.backend);
+  if (member === undefined) return null;
+  const isDrain = edit.type === 'setBackendState' && edit.state === 'draining';
+  const override = JSON.stringify({ url: member.url, state: isDrain ? 'draining' : 'disabled' });
+  return {
+    advice:
+      `It is discovered, and leaves with its record or key. To ${isDrain ? 'drain' : 'disable'} it, override it: ` +
+      `\`roundel api PUT pools/${edit.pool}/backends/${member.id} '${override}'\`. Remove the override to undo that`,
   };
 }
 

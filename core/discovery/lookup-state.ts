@@ -29,8 +29,14 @@ export interface LookupState {
   readonly findings: Findings | null;
   readonly nextAt: number;
   readonly lastSuccessAt: number | null;
-  /** Since when every lookup has found nothing, while that is not believed yet. */
+  /** Since when every lookup has found nothing. */
   readonly emptySince: number | null;
+}
+
+/** What the operator is shown. */
+export interface LookupStatus extends Pick<LookupState, 'lastSuccessAt' | 'emptySince'> {
+  readonly lastError: string | null;
+  readonly skipped: readonly string[];
 }
 
 export const NO_LOOKUP_YET: LookupState = {
@@ -61,7 +67,7 @@ export function afterSuccess(state: LookupState, found: Found, nowMs: number): L
     findings: keptIfSame(state.findings, findings),
     nextAt: isDoubted ? Math.min(state.nextAt, emptySince + EMPTY_FOR_MS) : state.nextAt,
     lastSuccessAt: nowMs,
-    emptySince: isDoubted ? emptySince : null,
+    emptySince: all.length === 0 ? emptySince : null,
   };
 }
 

@@ -6,7 +6,10 @@ import type { Backend, Config, Pool } from '../config/schema/schema.ts';
 import { canonicalIp } from '../http/ip.ts';
 import { hashKey } from '../sharding/key-hash.ts';
 
-export type Member = Pick<Backend, 'id' | 'url' | 'weight' | 'priority'>;
+export interface Member extends Pick<Backend, 'id' | 'url' | 'weight' | 'priority'> {
+  /** The target of the SRV record that it comes from. */
+  readonly target?: string;
+}
 
 /** By pool. A pool has no entry before its first list. */
 export type MembersByPool = Readonly<Record<string, readonly Member[]>>;
@@ -14,24 +17,30 @@ export type MembersByPool = Readonly<Record<string, readonly Member[]>>;
 const ID_LENGTH_MAX = 64;
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 
-/** The id depends only on host and port, so hashing and affinity cookies survive any change of the list. */
-export function memberAt(address: OriginUrl, weight = 1, priority = 0): Member {
-  const host = hostOf(address).replace(/[[\]]/g, '').replaceAll(':', '_');
-  const id = `${host}-${address.port ?? DEFAULT_PORTS[address.scheme]}`;
+/**
+ * Null unless `url` is a plain origin. The id depends only on host and port, so hashing and affinity cookies survive any
+ * change of the list.
+ */
+export function memberOf(url: string, weight = 1, priority = 0): Member | null {
+  const parsed = parseOriginUrl(url);
+  if (!parsed.ok || parsed.url.basePath !== '') return null;
+  const { scheme } = parsed.url;
+  const host = hostOf(parsed.url);
+  const port = parsed.url.port ?? DEFAULT_PORTS[scheme];
+  const id = `${host.replace(/[[\]]/g, '').replaceAll(':', '_')}-${port}`;
   const hash = [1, 2].map((seed) => hashKey(id, seed).toString(36)).join('');
-  const shortened =
-    id.length > ID_LENGTH_MAX ? `${id.slice(0, ID_LENGTH_MAX - hash.length - 1)}-${hash}` : id;
-  return { id: shortened, url: canonicalUrl(address), weight, priority };
+  return {
+    id: id.length > ID_LENGTH_MAX ? `${id.slice(0, ID_LENGTH_MAX - hash.length - 1)}-${hash}` : id,
+    url: `${scheme}://${host}${port === DEFAULT_PORTS[scheme] ? '' : `:${port}`}`,
+    weight,
+    priority,
+  };
 }
 
+/** An IPv4-mapped address becomes IPv4. */
 function hostOf({ host }: OriginUrl): string {
-  return host.startsWith('[') ? `[${canonicalIp(host.slice(1, -1))}]` : host.replace(/\.$/, '');
-}
-
-function canonicalUrl(address: OriginUrl): string {
-  const { scheme, port, basePath } = address;
-  const isDefault = port === null || port === DEFAULT_PORTS[scheme];
-  return `${scheme}://${hostOf(address)}${isDefault ? '' : `:${port}`}${basePath}`;
+  const bare = host.startsWith('[') ? canonicalIp(host.slice(1, -1)) : host.replace(/\.$/, '');
+  return bare.includes(':') ? `[${bare}]` : bare;
 }
 
 export const isDiscovered = (backend: Backend): boolean => 'isDiscovered' in backend;
@@ -54,12 +63,7 @@ export function withMembers(config: Config, members: MembersByPool): Config {
 /** A configured backend with the same URL or id wins, which lets an operator disable a member. */
 function poolWith(pool: Pool, members: readonly Member[]): Pool {
   const configured = pool.backends.filter((backend) => !isDiscovered(backend));
-  const taken = new Set(
-    configured.flatMap(({ id, url }) => {
-      const parsed = parseOriginUrl(url);
-      return [id, parsed.ok ? canonicalUrl(parsed.url) : url];
-    }),
-  );
+  const taken = new Set(configured.flatMap(({ id, url }) => [id, memberOf(url)?.url]));
   const added = members.filter(({ id, url }) => !taken.has(id) && !taken.has(url));
   if (areSameMembers(pool.backends.slice(configured.length), added)) return pool;
   const defaults = { state: 'active', maxInFlight: 0, refuses: true, isDiscovered: true } as const;
@@ -70,8 +74,8 @@ export function areSameMembers(a: readonly Member[], b: readonly Member[]): bool
   return (
     a.length === b.length &&
     a.every(
-      ({ url, weight, priority }, i) =>
-        url === b[i]?.url && weight === b[i].weight && priority === b[i].priority,
+      ({ url, weight, priority, target }, i) =>
+        url === b[i]?.url && weight === b[i].weight && priority === b[i].priority && target === b[i].target,
     )
   );
 }

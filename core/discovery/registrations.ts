@@ -1,8 +1,7 @@
 // Turns the keys by which backends register themselves into a pool's members.
-import { parseOriginUrl } from '../config/schema/origin-url.ts';
 import { isListed } from '../glob.ts';
 import type { Found } from './lookup-state.ts';
-import { memberAt } from './members.ts';
+import { memberOf } from './members.ts';
 
 /** A longer value is no origin, and need not be read. */
 export const REGISTRATION_BYTES_MAX = 300;
@@ -17,8 +16,7 @@ export interface Registration {
 export function membersOfKeys(registrations: readonly Registration[], urls: readonly string[]): Found {
   const skipped: string[] = [];
   const members = registrations.flatMap(({ key, value }) => {
-    const parsed = parseOriginUrl(value?.trim() ?? '');
-    const member = parsed.ok && parsed.url.basePath === '' ? memberAt(parsed.url) : null;
+    const member = memberOf(value?.trim() ?? '');
     // With the colon, `:*` also matches the default port.
     if (member !== null && (isListed(urls, member.url) || isListed(urls, `${member.url}:`))) return member;
     skipped.push(

@@ -16,8 +16,6 @@ const BACKENDS_SHOWN_MAX = 10;
 /** Older failures are no longer reported. */
 const RECENT_MS = 60_000;
 const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as const;
-/** Matches the reason of a health check that timed out. */
-const TIMED_OUT = /^no response within/;
 const SLOW_ADVICE = 'does not respond in time: check its load and the network, or raise the timeout';
 
 type PoolSummary = NonNullable<Status['pools']>[string];
@@ -85,7 +83,7 @@ function faultOf(
       what: backendUnhealthy(subject, seen.reason),
       since: seen.since,
       event,
-      isSlow: TIMED_OUT.test(seen.reason),
+      isSlow: Object.values(seen.vantages).some(({ isTimeout }) => isTimeout),
     };
   }
   const failed = latestEvent(...FAILURES);

@@ -7,6 +7,7 @@ import { counted, plain } from '../text/plain-text.ts';
 import { checkAlerts } from './check-alerts.ts';
 import { checkBackup, checkHeldBackups, checkRestore } from './check-backup.ts';
 import { checkConfig } from './check-config.ts';
+import { checkDiscovery } from './check-discovery.ts';
 import { checkEvictions, checkHost, checkOverload } from './check-incidents.ts';
 import { checkPools } from './check-pools.ts';
 import { checkPurges } from './check-purges.ts';
@@ -28,12 +29,15 @@ export function evaluateStatus(collected: StatusInputs, control: string): Status
   const { pools, problems: poolProblems } = checkPools(inputs, commands);
   const { shards, problems: shardProblems } = checkShards(inputs, commands);
   const { traffic, problems: trafficProblems } = checkTraffic(inputs, commands);
+  const configProblems = checkConfig(inputs, commands);
+  const isUnreported = ({ subject }: Problem) => configProblems.every((other) => other.subject !== subject);
   const found = [
     ...checkHost(inputs),
     ...checkUnresponsive(inputs),
-    ...checkConfig(inputs, commands),
+    ...configProblems,
     ...checkSecrets(inputs),
     ...poolProblems,
+    ...checkDiscovery(inputs, commands).filter(isUnreported),
     ...shardProblems,
     ...checkEvictions(inputs),
     ...checkJob(inputs, commands),

@@ -7,6 +7,7 @@ import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackendHealth, BackupStatus, Shard, ShardReplica, StatusProblem } from '../api/status.ts';
 import type { DurationQuantiles, Stats, StatsSecond } from '../api/telemetry.ts';
 import type { Config } from '../config/schema/schema.ts';
+import type { LookupStatus } from '../discovery/lookup-state.ts';
 import type { EventType, StoredEvent } from '../events/event.ts';
 import type { EvictionSeries } from '../events/evictions.ts';
 
@@ -16,13 +17,21 @@ export type StatusReply<T> =
 
 export type BackendSeen = Pick<BackendHealth, 'state' | 'since' | 'reason' | 'ejectedUntil'> & {
   readonly vantages: Readonly<
-    Record<string, Pick<BackendHealth['vantages'][string], 'lastProbeAt' | 'lastError'>>
+    Record<string, Pick<BackendHealth['vantages'][string], 'lastProbeAt' | 'lastError' | 'isTimeout'>>
   >;
 };
 
 export interface PoolsSeen {
   readonly config: Config;
-  readonly pools: Readonly<Record<string, { readonly backends: Readonly<Record<string, BackendSeen>> }>>;
+  readonly pools: Readonly<
+    Record<
+      string,
+      {
+        readonly backends: Readonly<Record<string, BackendSeen>>;
+        readonly discovery?: LookupStatus | undefined;
+      }
+    >
+  >;
 }
 
 export type ShardSeen = Pick<Shard, 'id' | 'holds' | 'primary' | 'refusesWrites' | 'bytes'> & {

@@ -1,9 +1,9 @@
 // Finds a pool's members in DNS: from the addresses of a name, or from its SRV records (RFC 2782). The caller supplies
 // the queries.
 import type { DnsDiscovery } from '../../core/config/schema/discovery-schema.ts';
-import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { type Found, MEMBERS_MAX } from '../../core/discovery/lookup-state.ts';
-import { type Member, memberAt } from '../../core/discovery/members.ts';
+import { type Member, memberOf } from '../../core/discovery/members.ts';
+import { parseIp } from '../../core/http/ip.ts';
 
 interface Service {
   readonly target: string;
@@ -29,79 +29,115 @@ const WEIGHT_MAX = 1_000;
 const ALIASES_MAX = 8;
 /** The platform lets one invocation wait for six connections, and health checks need some of them. */
 const QUERIES_AT_ONCE = 4;
+/** With more the resolver is at fault, and each further target may cost a timeout. */
+const FAILED_TARGETS_MAX = 20;
 
 export const canonicalName = (name: string): string => name.toLowerCase().replace(/\.$/, '');
 
-/** Rejects if any query does, since a partial list would remove backends that work. */
-export async function findInDns(discovery: DnsDiscovery, query: Query): Promise<Found> {
+/** `known` is the last list: a target whose query fails keeps its members from it, since they may well work. */
+export async function findInDns(
+  discovery: DnsDiscovery,
+  query: Query,
+  known: readonly Member[] = [],
+): Promise<Found> {
   const name = canonicalName(discovery.name);
   if (discovery.type === 'dns') {
     const hosts = await queryAddresses(name, query);
-    return { members: hosts.flatMap((host) => memberOf(`http://${host}:${discovery.port}`)), skipped: [] };
+    return {
+      members: hosts.flatMap((host) => memberOf(`http://${host}:${discovery.port}`) ?? []),
+      skipped: [],
+    };
   }
-  const { answers, additionals } = await query(name, 'SRV');
-  const services = recordsOf(name, answers)
+  const { answers, additionals } = await resolve(name, 'SRV', query);
+  const services = answers
     .flatMap((record) =>
       record.type === 'SRV' ? { ...record.data, target: canonicalName(record.data.target) } : [],
     )
     // The target "." says that the service is not offered.
     .filter(({ target }) => target !== '');
   const { scheme } = discovery;
-  const isValid = ({ target, port }: Service) =>
-    !/[/:]/.test(target) && parseOriginUrl(`http://${target}:${port}`).ok;
-  const targets = services.filter(isValid).map(({ target }) => target);
-  const addresses = scheme === 'http' ? await addressesOfTargets(targets, additionals, query) : null;
+  const givenHosts = (target: string): string[] | null => {
+    // RFC 2782 asks for a name, but some servers send the address that a service has registered.
+    if (parseIp(target) !== null) return [target.includes(':') ? `[${target}]` : target];
+    if (target.includes('/') || memberOf(`http://${target}:1`) === null) return [];
+    const hosts = scheme === 'https' ? [target] : hostsIn(follow(target, additionals).own);
+    return hosts.length > 0 ? hosts : null;
+  };
+  const given = new Map(services.map(({ target }) => [target, givenHosts(target)]));
+  const addresses = await withMissingAddresses(given, query);
   // Small weights are kept as they are, so that they compare with those of configured backends.
   const scale = WEIGHT_MAX / Math.max(WEIGHT_MAX, ...services.map(({ weight }) => weight));
   const skipped: string[] = [];
-  const members = services.flatMap((service) => {
-    const { target, port, priority, weight } = service;
-    const hosts = !isValid(service) ? [] : (addresses?.get(target) ?? (addresses ? [] : [target]));
-    if (hosts.length === 0)
-      skipped.push(`the record of ${target.slice(0, 253)}:${port}: it has no usable address`);
+  const members = services.flatMap(({ target, port, priority, weight }) => {
+    const hosts = addresses.get(target) ?? [];
+    const record = `the record of ${target.slice(0, 253)}:${port}`;
+    if (hosts instanceof Error) {
+      skipped.push(`${record}, whose backends are unchanged: ${hosts.message}`);
+      return known.filter((member) => member.target === target && portOf(member) === port);
+    }
     const scaled = Math.max(1, Math.round(weight * scale));
-    return hosts.flatMap((host) => memberOf(`${scheme}://${host}:${port}`, scaled, priority));
+    const found = hosts.flatMap((host) => memberOf(`${scheme}://${host}:${port}`, scaled, priority) ?? []);
+    if (found.length === 0) skipped.push(`${record}: it has no usable address`);
+    return found.map((member) => ({ ...member, target }));
   });
   return { members, skipped };
 }
 
-function memberOf(url: string, weight?: number, priority?: number): Member[] {
-  const parsed = parseOriginUrl(url);
-  return parsed.ok ? [memberAt(parsed.url, weight, priority)] : [];
-}
+/** Only the targets of `http` are queried. */
+const portOf = ({ url }: Member): number => Number(new URL(url).port || 80);
 
-async function addressesOfTargets(
-  targets: readonly string[],
-  additionals: readonly DnsRecord[],
-  query: Query,
-) {
-  const addresses = new Map(targets.map((target) => [target, addressesIn(target, additionals)]));
-  const missing = [...addresses].flatMap(([target, hosts]) => (hosts.length === 0 ? target : []));
+/** Queries the targets whose hosts are null. Rejects if that fails for every target, or for too many. */
+async function withMissingAddresses(given: ReadonlyMap<string, string[] | null>, query: Query) {
+  const addresses = new Map<string, string[] | Error | null>(given);
+  const missing = [...given.keys()].filter((target) => given.get(target) === null);
   const waiting = missing.sort().slice(0, MEMBERS_MAX);
+  const failures: Error[] = [];
+  const add = async (target: string) => {
+    const hosts = await queryAddresses(target, query).catch((error: Error) => error);
+    if (hosts instanceof Error) failures.push(hosts);
+    addresses.set(target, hosts);
+  };
   while (waiting.length > 0) {
-    const resolve = async (target: string) => addresses.set(target, await queryAddresses(target, query));
-    await Promise.all(waiting.splice(0, QUERIES_AT_ONCE).map(resolve));
+    await Promise.all(waiting.splice(0, QUERIES_AT_ONCE).map(add));
+    if (failures.length === given.size || failures.length > FAILED_TARGETS_MAX) throw failures[0];
   }
   return addresses;
 }
 
 async function queryAddresses(name: string, query: Query): Promise<string[]> {
-  const hosts = addressesIn(name, (await query(name, 'A')).answers);
-  return hosts.length > 0 ? hosts : addressesIn(name, (await query(name, 'AAAA')).answers);
+  const hosts = hostsIn((await resolve(name, 'A', query)).answers);
+  return hosts.length > 0 ? hosts : hostsIn((await resolve(name, 'AAAA', query)).answers);
 }
 
 /** As hosts of URLs. IPv6 counts only without IPv4, or a host with both would be two backends. */
-function addressesIn(name: string, records: readonly DnsRecord[]): string[] {
-  const own = recordsOf(name, records);
-  const hosts = own.flatMap((record) => (record.type === 'A' ? record.data : []));
+function hostsIn(records: readonly DnsRecord[]): string[] {
+  const hosts = records.flatMap((record) => (record.type === 'A' ? record.data : []));
   return hosts.length > 0
     ? hosts
-    : own.flatMap((record) => (record.type === 'AAAA' ? `[${record.data}]` : []));
+    : records.flatMap((record) => (record.type === 'AAAA' ? `[${record.data}]` : []));
 }
 
-/** The records of the name, or of the name that it is an alias of. */
-function recordsOf(name: string, records: readonly DnsRecord[], aliasesLeft = ALIASES_MAX): DnsRecord[] {
+/** Leaves the name's own answers, and queries again if a server sends only an alias (RFC 1034 §5.3.3). */
+async function resolve(name: string, type: Parameters<Query>[1], query: Query): Promise<DnsAnswer> {
+  for (let asked = name, aliases = 0; aliases <= ALIASES_MAX; aliases++) {
+    const { answers, additionals } = await query(asked, type);
+    const { last, own } = follow(asked, answers);
+    const isAlias = own.length === 0 ? last !== asked : own.some((record) => record.type === 'CNAME');
+    if (!isAlias) return { answers: own, additionals };
+    asked = last;
+  }
+  throw new Error(`${type} query for ${name}: too many aliases`);
+}
+
+/** The name at the end of the aliases among the records, and its own records. */
+function follow(
+  name: string,
+  records: readonly DnsRecord[],
+  aliasesLeft = ALIASES_MAX,
+): { last: string; own: DnsRecord[] } {
   const own = records.filter((record) => canonicalName(record.name) === name);
   const [alias] = own.flatMap((record) => (record.type === 'CNAME' ? canonicalName(record.data) : []));
-  return alias === undefined || aliasesLeft === 0 ? own : recordsOf(alias, records, aliasesLeft - 1);
+  return alias === undefined || aliasesLeft === 0
+    ? { last: name, own }
+    : follow(alias, records, aliasesLeft - 1);
 }

@@ -14,6 +14,8 @@ const MESSAGE_BYTES_MAX = 65_535;
 const LENGTH_BYTES = 2;
 const MEDIA_TYPE = 'application/dns-message';
 
+class BadResponse extends Error {}
+
 /** For one lookup. Its later queries start with the resolver that answered, so a silent one costs only one timeout. */
 export function queryAt(resolvers: readonly string[]): Query {
   let order = resolvers;
@@ -27,7 +29,7 @@ export function queryAt(resolvers: readonly string[]): Query {
       } catch (error) {
         // The path of a URL may identify an account.
         const shown = isUrl(resolver) ? new URL(resolver).host : resolver;
-        failures.push(`${shown}: ${error instanceof Error ? error.message : String(error)}`);
+        failures.push(`${shown}: ${(error as Error).message}`);
       }
     }
     throw new Error(`${type} query for ${name}: ${failures.join('; ') || 'the system has no resolver'}`);
@@ -46,7 +48,12 @@ async function ask(resolver: string, name: string, type: string): Promise<DnsAns
   });
   const end = new AbortController();
   const exchange = (isUrl(resolver) ? overHttps : overTcp)(resolver, query, end.signal);
-  const bytes = await within(exchange, LOOKUP_TIMEOUT_MS).finally(() => end.abort());
+  const bytes = await within(exchange, LOOKUP_TIMEOUT_MS)
+    .catch((error: unknown) => {
+      // The runtime's own messages, such as "internal error; reference = …", do not help the operator.
+      throw error instanceof BadResponse ? error : new Error('the connection failed');
+    })
+    .finally(() => end.abort());
   if (bytes === null) throw new Error(`no answer within ${LOOKUP_TIMEOUT_MS} ms`);
   const message = decode(bytes);
   if (message.rcode !== 'NOERROR' && message.rcode !== 'NXDOMAIN') throw new Error(message.rcode);
@@ -77,14 +84,15 @@ async function overTcp(resolver: string, query: Uint8Array, signal: AbortSignal)
   await socket.writable.getWriter().write(Uint8Array.of(query.length >> 8, query.length & 255, ...query));
   const endOf = ([high = 255, low = 255]: Uint8Array) => LENGTH_BYTES + high * 256 + low;
   const bytes = await readUpTo(socket.readable, endOf);
-  if (bytes.length < endOf(bytes)) throw new Error('the connection closed before the end of the answer');
+  if (bytes.length < endOf(bytes))
+    throw new BadResponse('the connection closed before the end of the answer');
   return bytes.subarray(LENGTH_BYTES, endOf(bytes));
 }
 
 async function overHttps(url: string, query: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
   const headers = { accept: MEDIA_TYPE, 'content-type': MEDIA_TYPE };
   const response = await fetch(url, { method: 'POST', headers, body: query, redirect: 'manual', signal });
-  if (!response.ok || response.body === null) throw new Error(`status ${response.status}`);
+  if (!response.ok || response.body === null) throw new BadResponse(`status ${response.status}`);
   return readUpTo(response.body, () => MESSAGE_BYTES_MAX);
 }
 

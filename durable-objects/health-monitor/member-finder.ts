@@ -8,9 +8,10 @@ import {
   type Findings,
   type Found,
   type LookupState,
+  type LookupStatus,
   NO_LOOKUP_YET,
 } from '../../core/discovery/lookup-state.ts';
-import type { LookupStatus } from '../interfaces/health-monitor.ts';
+import type { Member } from '../../core/discovery/members.ts';
 
 export interface StoredLookup {
   readonly discovery: Discovery;
@@ -21,7 +22,7 @@ export interface StoredLookup {
 export interface MemberFinderParts {
   readonly stored: StoredLookup | null;
   write(stored: StoredLookup | null): void;
-  lookUp(discovery: Discovery): Promise<Found>;
+  lookUp(discovery: Discovery, known: readonly Member[]): Promise<Found>;
   report(discovery: Discovery, findings: Findings): Promise<void>;
   now(): number;
 }
@@ -78,7 +79,7 @@ export class MemberFinder {
     this.#current = { ...this.#current, state: { ...state, nextAt: now() + discovery.intervalMs } };
     if (this.#running === discovery) return;
     this.#running = discovery;
-    const result = await lookUp(discovery).catch((error) =>
+    const result = await lookUp(discovery, state.findings?.members ?? []).catch((error) =>
       error instanceof Error ? error.message : String(error),
     );
     if (this.#running === discovery) this.#running = null;

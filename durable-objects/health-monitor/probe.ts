@@ -22,7 +22,7 @@ const ERROR_CHARACTERS_MAX = 200;
 /** Limit for one check, whatever is configured: an alarm may take 15 minutes in all (workers/platform/limits). */
 export const CHECK_MS_MAX = 60_000;
 
-type CheckOutcome = Pick<ProbeResult, 'status' | 'error' | 'unknownBecause'>;
+type CheckOutcome = Pick<ProbeResult, 'status' | 'error' | 'isTimeout' | 'unknownBecause'>;
 
 /**
  * Never throws. Each check times out after its `timeoutMs`, body included, or a minute at most; `causeOf` may take
@@ -76,7 +76,8 @@ async function runCheck(
     const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
     return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {
-    if (aborter.signal.aborted) return { status: null, error: `no response within ${limitMs} ms` };
+    if (aborter.signal.aborted)
+      return { status: null, error: `no response within ${limitMs} ms`, isTimeout: true };
     const why = error instanceof Error ? error.message : String(error);
     if (error instanceof ServedByCache) return { status: null, error: why, unknownBecause: 'cache' };
     // "Too many subrequests" is a limit of the platform, not a failure of the backend.
@@ -115,7 +116,11 @@ export async function probeAll(
     while (waiting.length > 0 && Date.now() < deadlineAt) {
       const backend = waiting.shift();
       if (backend === undefined) continue;
-      const { unknownBecause, ...result } = await probe(
+      const {
+        unknownBecause,
+        isTimeout: _,
+        ...result
+      } = await probe(
         probeAddressOf(backend, health, env),
         health,
         vantage,

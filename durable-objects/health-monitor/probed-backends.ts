@@ -16,6 +16,8 @@ export interface ProbedBackend {
   readonly lastProbeAt: number | null;
   /** Error of the last probe; null if it succeeded. */
   readonly lastError: string | null;
+  /** Whether the last probe that counted timed out. Absent in the state of earlier releases. */
+  readonly isTimeout?: boolean;
   /** Null while the backend is disabled, since its health does not matter then. */
   readonly nextProbeAt: number | null;
   /** Epoch ms until which the fast interval applies. Absent if no edge has suspected it. */
@@ -134,6 +136,7 @@ export function applyProbeResult(
     health: step.health,
     lastProbeAt: probed.startedAt,
     lastError: result.error,
+    isTimeout: result.isTimeout === true,
     spared: 0,
     nextProbeAt: Math.max(nowMs, probed.startedAt + probeDelayMs(step.health, health, random, isUrgent)),
     ...(isUrgent ? { suspectedUntil } : {}),
@@ -195,9 +198,17 @@ export function markAllUnreported(state: MonitorState, nowMs: number, renumbers:
 export function probeStates(state: MonitorState): Record<string, BackendProbeState> {
   return Object.fromEntries(
     Object.entries(state.backends).map(
-      ([id, { health, epoch, lastProbeAt, lastError, lastProofAt = null }]) => [
+      ([id, { health, epoch, lastProbeAt, lastError, isTimeout, lastProofAt = null }]) => [
         id,
-        { state: health.state, since: health.since, epoch, lastProbeAt, lastError, lastProofAt },
+        {
+          state: health.state,
+          since: health.since,
+          epoch,
+          lastProbeAt,
+          lastError,
+          lastProofAt,
+          ...(isTimeout && { isTimeout }),
+        },
       ],
     ),
   );

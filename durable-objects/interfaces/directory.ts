@@ -112,7 +112,7 @@ export type ChangeReply =
   /** `isJobRunning` is no type of its own, because edges of earlier releases would not know it. */
   | { readonly type: 'invalid'; readonly errors: readonly FieldError[]; readonly isJobRunning?: true }
   | { readonly type: 'version-conflict'; readonly current: number }
-  | { readonly type: 'not-found'; readonly what: string };
+  | { readonly type: 'not-found'; readonly what: string; readonly advice?: string };
 
 export type RegistrationReply =
   | {

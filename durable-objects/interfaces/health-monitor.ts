@@ -1,6 +1,7 @@
 // The RPC interface of a HealthMonitor, the Durable Object that runs active health checks. There is one for each pool
 // and vantage (probe location), named "POOL/VANTAGE".
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { LookupStatus } from '../../core/discovery/lookup-state.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
 
@@ -10,6 +11,7 @@ export interface BackendProbeState {
   readonly epoch: number;
   readonly lastProbeAt: number | null;
   readonly lastError: string | null;
+  readonly isTimeout?: true;
   /** When a client's request last replaced a probe, epoch ms. */
   readonly lastProofAt: number | null;
 }
@@ -18,6 +20,7 @@ export interface ProbeResult {
   readonly ok: boolean;
   readonly status: number | null;
   readonly error: string | null;
+  readonly isTimeout?: true;
   readonly tookMs: number;
   /**
    * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache responded; `limit` = Cloudflare
@@ -33,14 +36,6 @@ export interface ProbeResult {
 export interface ProbeRound {
   readonly results: Record<string, ProbeResult>;
   readonly unprobed: readonly string[];
-}
-
-/** The state of a pool's service discovery. Times are epoch ms. */
-export interface LookupStatus {
-  readonly lastSuccessAt: number | null;
-  readonly emptySince: number | null;
-  readonly lastError: string | null;
-  readonly skipped: readonly string[];
 }
 
 export interface HealthMonitorRpc {

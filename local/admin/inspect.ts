@@ -3,6 +3,8 @@
 
 import type { Explained } from '../../core/api/explain.ts';
 import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
+import { lookupProblem } from '../../core/discovery/lookup-problem.ts';
+import { definitionOf } from '../../core/events/event.ts';
 import {
   isEdgeResponse,
   passedOverRows,
@@ -11,7 +13,6 @@ import {
 } from '../../core/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type CliInvocation, statusText } from '../../core/status/status-text.ts';
-import { lookupProblem } from '../../core/text/lookup-problem.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
@@ -52,7 +53,7 @@ export async function showHealth(api: ApiClient, output: Output): Promise<void> 
       if (discovery === undefined) return [];
       const { type, lastSuccessAt: at } = discovery;
       const found = Object.values(backends).filter(({ discovered }) => discovered).length;
-      return [[pool, type, found, at && clockTime(at, nowMs), lookupProblem(discovery)]];
+      return [[pool, type, found, at && clockTime(at, nowMs), lookupProblem(discovery, found > 0)]];
     });
     if (lookups.length === 0) return backends;
     return `${backends}\n${table(['pool', 'discovery', 'backends', 'last success', 'problem'], lookups)}`;
@@ -105,8 +106,9 @@ export async function showEvents(
   }
 }
 
+/** An event that needs no attention has no message of its own. */
 const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
-  `${clockTime(at, Date.now())}  ${plain(words ?? `${type} ${subject}`)}\n`;
+  `${clockTime(at, Date.now())}  ${plain(words ?? `${subject}: ${definitionOf(type).when || type}`)}\n`;
 
 const MINUTE_SECONDS = 60;
 

@@ -112,7 +112,7 @@ function defaultOf(node: SchemaNode, isRequired: boolean): string {
 
 function typeOf(node: SchemaNode): string {
   if (node.enum) return node.enum.map((value) => `\`${value}\``).join(', ');
-  if (node.const !== undefined && node.description !== undefined) return `\`${node.const}\``;
+  if (node.const !== undefined) return `\`${node.const}\``;
   if (node.anyOf) return node.anyOf.map(typeOf).join(', or ');
   switch (node.type) {
     case 'integer':

@@ -23,7 +23,12 @@ const intervalMs = 1_000;
 
 let product: Product;
 beforeAll(async () => {
-  product = await startProduct({ world: 'plain', edges: 2, redis: true });
+  product = await startProduct({
+    world: 'plain',
+    edges: 2,
+    redis: true,
+    env: { ROUNDEL_AFFINITY_SECRET: 'of-the-test' },
+  });
 });
 afterAll(() => product?.stop());
 
@@ -152,6 +157,12 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
     await waitUntil(async () =>
       Object.values((await pool.health())?.backends ?? {}).every(({ state }) => state === 'healthy'),
     );
+    await waitUntil(async () =>
+      (await product.api.events()).events.some(({ type }) => type === 'backend-healthy'),
+    );
+    const { stdout } = await roundelAt(product)('events');
+    expect(stdout).toContain(`${pool.name}/`);
+    expect(stdout).not.toContain('backend-healthy');
     expect(await shares(300)).toEqual({ [a.url]: 100, [b.url]: 100, [c.url]: 100 });
 
     a.status = 503;
@@ -221,7 +232,7 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
     await waitUntil(async () => (await pool.events()).length > 0);
     expect((await pool.health())?.discovery).toMatchObject({
       lastSuccessAt: expect.any(Number),
-      lastError: expect.stringContaining(dns.address),
+      lastError: expect.stringContaining(`${dns.address}: the connection failed`),
     });
     await waitUntil(async () =>
       (await product.api.status()).problems.some(({ subject }) => subject === 'discovery'),
@@ -248,6 +259,40 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
     await waitUntil(async () =>
       (await product.api.status()).problems.every(({ subject }) => subject !== 'discovery'),
     );
+  });
+
+  it('keeps the backend of a target that cannot be resolved, and follows the other records', async () => {
+    const [a, b, c] = [await startBackend(), await startBackend(), await startBackend()];
+    // Without an address of its own, dnsmasq refuses a name outside its domain.
+    const foreign = `srv-host=web.test,node.example,${a.port}`;
+    const dns = await startDnsmasq(...srvRecords(b), foreign, 'host-record=node.example,127.0.0.1');
+    const pool = await configure(() => ({ discovery: srv([dns.address]) }));
+    await untilServedBy(a, b);
+    await dns.serve(...srvRecords(c), foreign);
+    await untilServedBy(a, c);
+    expect((await pool.health())?.discovery?.skipped).toEqual([expect.stringContaining('REFUSED')]);
+  });
+
+  it('warns of a pool that gets no backends, although its last list or its fallback serves', async () => {
+    const [a, spare] = [await startBackend(), await startBackend()];
+    const dns = await startDnsmasq(...srvRecords(a));
+    const others = {
+      spare: { backends: [{ id: 'spare', url: spare.url }] },
+      // dnsmasq refuses this name.
+      failing: { discovery: srv([dns.address], 'web.example'), fallbackPool: 'spare' },
+    };
+    const pool = await configure(() => ({ discovery: srv([dns.address]) }), others);
+    const warned = async () =>
+      (await product.api.status()).problems
+        .flatMap(({ subject, severity }) =>
+          severity === 'warning' && subject in { ...others, [pool.name]: 0 } ? subject : [],
+        )
+        .sort()
+        .join();
+    await untilServedBy(a);
+    await waitUntil(async () => (await warned()) === 'failing');
+    await call(`/v1/pools/${pool.name}`, { method: 'PATCH', json: { discovery: { name: 'typo.test' } } });
+    await waitUntil(async () => (await warned()) === `failing,${pool.name}`);
   });
 
   it('believes a name without records only after 30 s, while the monitor hibernates in between', {
@@ -389,7 +434,52 @@ describe('with keys', () => {
     await waitUntil(async () => (await read<string>('/metrics')).includes(`backend="${b.id}"`));
   });
 
-  it('shows members in the dashboard, without the actions for configured backends', {
+  it('says how to drain or remove a member, and an override under any id keeps its sticky sessions', async () => {
+    const [a, b] = [await startBackend(), await startBackend()];
+    const pool = await configure((name) => ({ discovery: kv(name), affinity: { type: 'cookie' } }));
+    await register(`${pool.name}/a`, a.url);
+    await untilServedBy(a);
+    const cookie = (await fetch(product.url)).headers.get('set-cookie')?.split(';')[0] ?? '';
+    const sticky = async () => (await fetch(product.url, { headers: { cookie } })).text();
+    await register(`${pool.name}/b`, b.url);
+    await untilServedBy(a, b);
+
+    const roundel = roundelAt(product);
+    const advice = async (...command: string[]) => {
+      const { status, stderr } = await roundel(...command);
+      expect(status).not.toBe(0);
+      return /`roundel (api) (PUT) (\S+) '(.+)'`/.exec(stderr)?.slice(1) ?? [];
+    };
+    expect(await advice('drain', `${pool.name}/unknown`)).toEqual([]);
+    expect((await advice('backend', 'remove', `${pool.name}/${a.id}`))[3]).toContain('disabled');
+    expect(await roundel(...(await advice('drain', `${pool.name}/${a.id}`)))).toMatchObject({ status: 0 });
+    await untilServedBy(b);
+    expect(await sticky()).toBe(a.url);
+
+    const backends = [
+      { id: 'other', url: b.url },
+      { id: 'old', url: `${a.url}/`, state: 'draining' },
+    ];
+    await call(`/v1/pools/${pool.name}`, { method: 'PATCH', json: { backends } });
+    await waitUntil(async () => (await explain()).candidates.some(({ backend }) => backend === 'old'));
+    expect(await sticky()).toBe(a.url);
+  });
+
+  it('starts a new member slowly', async () => {
+    const [a, fixed] = [await startBackend(), await startBackend()];
+    const pool = await configure((name) => ({
+      discovery: kv(name),
+      backends: [{ id: 'fixed', url: fixed.url }],
+      slowStart: { windowMs: 3_600_000, fromRatio: 0.1 },
+    }));
+    await untilServedBy(fixed);
+    await register(`${pool.name}/a`, a.url);
+    await waitUntil(async () => a.url in (await shares()));
+    // It gets about 15, and would get 150 without slow start.
+    expect((await shares(300))[fixed.url]).toBeGreaterThan(225);
+  });
+
+  it('shows members in the dashboard and counts them in its outage warning, without the actions for configured backends', {
     ...needs('chromium'),
     tags: 'slow',
   }, async () => {
@@ -398,7 +488,6 @@ describe('with keys', () => {
       discovery: kv(name),
       backends: [{ id: 'fixed', url: fixed.url }],
     }));
-    await register(`${pool.name}/a`, a.url);
     const browser = await startBrowser();
     onTestFinished(() => browser.close());
     const page = await browser.newPage();
@@ -407,6 +496,21 @@ describe('with keys', () => {
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Remove' }).waitFor();
     await page.getByText(/Last successful lookup: .*\d/).waitFor();
+    const form = page.locator('form.change');
+    const preview = async (weight: string) => {
+      await form.getByLabel('Weight').fill(weight);
+      await form.getByRole('button', { name: 'Preview' }).click();
+    };
+    await page.getByRole('button', { name: 'Change weight' }).click();
+    await preview('1,5');
+    await form.getByText(/such as 2/).waitFor();
+    // Taking out the last configured backend is an outage only while there is no member.
+    await preview('0');
+    await form.getByRole('alert').waitFor();
+    await register(`${pool.name}/a`, a.url);
+    await form.getByRole('alert').waitFor({ state: 'detached' });
+    expect(await form.getByRole('status').count()).toBe(1);
+
     await page.getByRole('link', { name: a.id }).first().click();
     await page.getByText(a.url).waitFor();
     expect(await page.getByRole('button', { name: 'Remove' }).count()).toBe(0);

@@ -8,20 +8,37 @@ import { partsOf, ROWS, type Row } from '../migration/rows.ts';
 import { covers, type Scenario } from '../migration/scenario.ts';
 import { BALANCING } from '../migration/scenarios/balancing.ts';
 import { CACHING } from '../migration/scenarios/caching.ts';
+import { discovering } from '../migration/scenarios/discovery.ts';
 import { FORWARDING } from '../migration/scenarios/forwarding.ts';
 import { REWRITES } from '../migration/scenarios/rewrites.ts';
 import { SITE_RULES } from '../migration/scenarios/site-rules.ts';
 import { type OriginId, type ProxyUnderTest, Site } from '../migration/site.ts';
 import { closedUrl } from '../support/closed-url.ts';
+import { startSharedDnsmasq } from '../support/name-servers.ts';
 import { startNginxServers } from '../support/nginx.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
 import { needs } from '../support/program-path.ts';
 
-const SCENARIOS = [...BALANCING, ...CACHING, ...FORWARDING, ...REWRITES, ...SITE_RULES];
+/** Without dnsmasq its rows are skipped, but still configured. */
+let resolver = new URL(await closedUrl()).host;
+const SCENARIOS = [
+  discovering(() => resolver),
+  ...BALANCING,
+  ...CACHING,
+  ...FORWARDING,
+  ...REWRITES,
+  ...SITE_RULES,
+];
 const closed = await closedUrl();
 const running: { stop(): Promise<void> }[] = [];
 afterAll(() => Promise.all(running.map((server) => server.stop())));
+beforeAll(async () => {
+  if (needs('dnsmasq').skip) return;
+  const dns = await startSharedDnsmasq('host-record=app.test,127.0.0.1');
+  running.push(dns);
+  resolver = dns.address;
+});
 
 /** Long scenarios are awaited last. */
 const TRIED = SCENARIOS.toSorted((a, b) => Number(a.isLong ?? 0) - Number(b.isLong ?? 0)).flatMap(
@@ -71,7 +88,9 @@ function tryAll(
   });
   for (const [i, { row, scenario }] of tried.entries()) {
     const options = onlyIf(defaultWorld === 'plain' || !scenario.plainOnly, scenario.plainOnly ?? '');
-    it(`${row.product}: ${row.there}`, options, () => (runs[i] as () => Promise<void>)());
+    it(`${row.product}: ${row.there}`, { ...options, ...(scenario.needs && needs(scenario.needs)) }, () =>
+      (runs[i] as () => Promise<void>)(),
+    );
   }
 }
 

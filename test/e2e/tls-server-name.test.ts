@@ -12,6 +12,7 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { closedUrl } from '../support/closed-url.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld, type Product, startProduct } from '../support/product.ts';
+import { roundelAt } from '../support/roundel-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
@@ -68,6 +69,7 @@ describe('a TLS server name', onlyIf(defaultWorld === 'plain', 'Cloudflare ignor
       untrusted: pool(named, others[0]),
       silent: beside(others[1]),
       closed: beside(new URL(await closedUrl()).host),
+      added: {},
       probed: { ...pool(named), health: health('/up') },
     };
     const routes = Object.keys(pools).map((id) => ({
@@ -116,6 +118,13 @@ describe('a TLS server name', onlyIf(defaultWorld === 'plain', 'Cloudflare ignor
   it('applies to health checks', async () => {
     await waitUntil(async () => probes.length > 0 && (await send('probed')).status === 200);
     expect(new Set(probes)).toEqual(new Set(['/up localhost']));
+  });
+
+  it('is set by `backend add --tls-server-name`', async () => {
+    const add = ['backend', 'add', 'added/a', `https://${address}`, '--tls-server-name', 'localhost'];
+    expect(await roundelAt(product)(...add)).toMatchObject({ status: 0 });
+    await waitUntil(async () => (await send('added')).status !== 503);
+    expect(await page('added')).toBe(`localhost ${address}`);
   });
 
   it('is shown by explain', async () => {

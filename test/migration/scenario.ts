@@ -21,6 +21,8 @@ export interface Scenario {
   readonly isLong?: boolean;
   /** Why the emulation of Cloudflare's network cannot carry its requests, if so. */
   readonly plainOnly?: string;
+  /** A program without which it is skipped. */
+  readonly needs?: 'dnsmasq';
   run(site: Site): Promise<void>;
 }
 

@@ -20,6 +20,13 @@ export interface Dnsmasq {
 
 /** Serves the domain "test" until the running test ends. */
 export async function startDnsmasq(...lines: string[]): Promise<Dnsmasq> {
+  const dnsmasq = await startSharedDnsmasq(...lines);
+  onTestFinished(dnsmasq.stop);
+  return dnsmasq;
+}
+
+/** Serves the domain "test" until the caller stops it. */
+export async function startSharedDnsmasq(...lines: string[]): Promise<Dnsmasq> {
   const port = await freePort();
   const options = ['no-daemon', 'conf-file=/dev/null', 'no-resolv', 'no-hosts', 'local=/test/'];
   options.push('bind-interfaces', 'listen-address=127.0.0.1', `port=${port}`);
@@ -29,7 +36,6 @@ export async function startDnsmasq(...lines: string[]): Promise<Dnsmasq> {
     const flags = [...options, ...records].map((line) => `--${line}`);
     stop = await run(programPath('dnsmasq'), flags, port);
   };
-  onTestFinished(() => stop());
   await serve(...lines);
   return { address: `127.0.0.1:${port}`, serve, stop: () => stop() };
 }

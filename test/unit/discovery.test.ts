@@ -6,6 +6,7 @@ import { backendId } from '../../core/config/schema/names.ts';
 import { configSchema } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../core/config/validate/warnings.ts';
+import { lookupProblem } from '../../core/discovery/lookup-problem.ts';
 import { afterFailure, afterSuccess, NO_LOOKUP_YET } from '../../core/discovery/lookup-state.ts';
 import { withMembers } from '../../core/discovery/members.ts';
 import { membersOfKeys } from '../../core/discovery/registrations.ts';
@@ -54,6 +55,16 @@ describe('the settings', () => {
     expect(problemsOf({ discovery })).toEqual([`refused pools.web.discovery.${field}`]);
   });
 
+  it('have errors that tell a form where a number belongs', () => {
+    const expectedAt = (discovery: object) => {
+      const parsed = parseConfig({ pools: { web: { discovery } } });
+      return parsed.ok ? [] : parsed.errors.map(({ expected }) => expected);
+    };
+    expect(expectedAt({ ...DNS, port: '8,080' })).toEqual(['number']);
+    for (const other of [{ port: 0 }, { port: 1.5 }, { resolvers: 'a' }])
+      expect(expectedAt({ ...DNS, ...other })).toEqual([undefined]);
+  });
+
   it('cause no warning about backends that are still to be found', () => {
     const small = {
       backends: [{ id: 'a', url: 'http://a.test' }],
@@ -79,7 +90,7 @@ describe('the settings', () => {
   });
 });
 
-describe('SRV records', () => {
+describe('DNS records', () => {
   const SRV: DnsDiscovery = { type: 'srv', name: 'web.test', scheme: 'http', intervalMs: 1_000 };
   const service = (target: string, weight = 1, port = 81): DnsRecord => ({
     type: 'SRV',
@@ -90,25 +101,25 @@ describe('SRV records', () => {
   const zone =
     (records: DnsRecord[], additionals: DnsRecord[] = []): Query =>
     async (name, type) => {
-      if (name === 'failing.test') throw new Error('SERVFAIL');
+      if (name.startsWith('failing')) throw new Error('SERVFAIL');
       return { answers: records.filter((record) => record.type === type), additionals };
     };
 
-  it('take addresses from the additional section or another query, and scale large weights down', async () => {
+  it('of SRV take addresses from the additional section or another query, and scale large weights down', async () => {
     const records = [
       service('a.test', 60_000),
       service('b.test', 30_000),
       service('B.test.', 0, 82),
       address('b.test', '10.0.0.2'),
     ];
-    expect((await findInDns(SRV, zone(records, [address('a.test', '10.0.0.1')]))).members).toEqual([
+    expect((await findInDns(SRV, zone(records, [address('a.test', '10.0.0.1')]))).members).toMatchObject([
       { id: '10.0.0.1-81', url: 'http://10.0.0.1:81', weight: 1_000, priority: 2 },
       { id: '10.0.0.2-81', url: 'http://10.0.0.2:81', weight: 500, priority: 2 },
       { id: '10.0.0.2-82', url: 'http://10.0.0.2:82', weight: 1, priority: 2 },
     ]);
   });
 
-  it('are skipped without an address, a port or a host name, and ignored if they offer nothing', async () => {
+  it('of SRV are skipped without an address, a port or a host name, and ignored if they offer nothing', async () => {
     const records = [
       service('.'),
       service('gone.test'),
@@ -120,9 +131,75 @@ describe('SRV records', () => {
     expect([members, skipped.length]).toEqual([[], 3]);
   });
 
-  it('give no list if the query for one target fails', async () => {
-    const records = [service('a.test'), service('failing.test'), address('a.test', '10.0.0.1')];
-    await expect(findInDns(SRV, zone(records))).rejects.toThrow('SERVFAIL');
+  const urlsOf = async (...parameters: Parameters<typeof findInDns>) =>
+    (await findInDns(...parameters)).members.map(({ url }) => url);
+
+  it.each(['http', 'https'] as const)('of SRV may have an address as the target, with %s', async (scheme) => {
+    const records = ['10.0.0.1.', 'FD00::1', '::ffff:10.0.0.2', '10.0.0.256'].map((one) => service(one));
+    expect(await urlsOf({ ...SRV, scheme }, zone(records))).toEqual(
+      ['10.0.0.1', '[fd00::1]', '10.0.0.2'].map((host) => `${scheme}://${host}:81`),
+    );
+  });
+
+  it('of SRV keep the members of a target whose query fails, while the others change', async () => {
+    const records = [service('a.test'), service('failing.test'), service('failing.test', 1, 80)];
+    const additionals = [address('a.test', '10.0.0.1'), address('failing.test', '10.0.0.9')];
+    const { members } = await findInDns(SRV, zone([...records, service('failing.test', 1, 82)], additionals));
+    const later = zone([...records, address('a.test', '10.0.0.2')]);
+    expect(await urlsOf(SRV, later, members)).toEqual([
+      'http://10.0.0.2:81',
+      'http://10.0.0.9:81',
+      'http://10.0.0.9',
+    ]);
+    expect(await findInDns(SRV, later)).toMatchObject({
+      members: [{ id: '10.0.0.2-81' }],
+      skipped: Array(2).fill(expect.stringContaining('SERVFAIL')),
+    });
+  });
+
+  it('of SRV give no list if the queries for all targets fail, or for more than 20', async () => {
+    const failing = Array.from({ length: 21 }, (_, n) => service(`failing-${n}.test`));
+    for (const records of [failing.slice(0, 1), [service('10.0.0.1'), ...failing]])
+      await expect(findInDns(SRV, zone(records))).rejects.toThrow('SERVFAIL');
+    expect(await urlsOf(SRV, zone([service('10.0.0.1'), ...failing.slice(1)]))).toHaveLength(1);
+  });
+
+  const alias = (name: string, data: string): DnsRecord => ({ type: 'CNAME', name, data });
+  const ADDRESSES: DnsDiscovery = { type: 'dns', name: 'app.test', port: 81, intervalMs: 1_000 };
+  /** A server that does not follow aliases itself. */
+  const bare =
+    (...records: DnsRecord[]): Query =>
+    async (name, type) => ({
+      answers: records.filter((one) => one.name.toLowerCase() === name && [type, 'CNAME'].includes(one.type)),
+      additionals: [],
+    });
+
+  it('are found behind aliases that come without them', async () => {
+    const query = bare(
+      alias('service.test', 'web.test'),
+      service('app.test'),
+      alias('app.test', 'B.test.'),
+      alias('b.test', 'c.test'),
+      address('c.test', '10.0.0.1'),
+    );
+    for (const discovery of [ADDRESSES, { ...SRV, name: 'service.test' }])
+      expect(await urlsOf(discovery, query)).toEqual(['http://10.0.0.1:81']);
+    expect(await urlsOf(ADDRESSES, bare(alias('app.test', 'gone.test')))).toEqual([]);
+  });
+
+  it('give no list if aliases form a loop', async () => {
+    for (const query of [
+      bare(alias('app.test', 'app.test')),
+      bare(alias('app.test', 'b.test'), alias('b.test', 'app.test')),
+    ])
+      await expect(findInDns(ADDRESSES, query)).rejects.toThrow('aliases');
+  });
+
+  it('give an IPv4 backend for an IPv4-mapped address, as a key does', async () => {
+    const query = bare({ type: 'AAAA', name: 'app.test', data: '::ffff:a00:1' });
+    const members = [{ id: '10.0.0.1-81', url: 'http://10.0.0.1:81' }];
+    expect(await findInDns(ADDRESSES, query)).toMatchObject({ members });
+    expect(registered(['http://[::ffff:10.0.0.1]:81'])).toMatchObject({ members });
   });
 });
 
@@ -161,11 +238,20 @@ describe('a lookup', () => {
     expect(afterSuccess(known, found('a'), 1).findings?.members).toEqual(found('a').members);
   });
 
+  it('that finds nothing mentions the last list only if there is one', () => {
+    const lookups = { lastSuccessAt: 0, lastError: null, emptySince: 0, skipped: [] };
+    expect(lookupProblem(lookups, true)).toMatch(/30 s/);
+    expect(lookupProblem(lookups, false)).toMatch(/^\D+$/);
+  });
+
   it('empties the list only after 30 s in which every lookup found nothing', () => {
     const doubted = afterSuccess({ ...known, nextAt: 300_000 }, found(), 1_000);
     expect(doubted.nextAt).toBe(31_000);
     expect(afterSuccess(doubted, found(), 30_999).findings).toBe(known.findings);
-    expect(afterSuccess(doubted, found(), 31_000).findings?.members).toEqual([]);
+    expect(afterSuccess(doubted, found(), 31_000)).toMatchObject({
+      findings: { members: [] },
+      emptySince: 1_000,
+    });
     for (const between of [afterFailure(doubted, 'SERVFAIL'), afterSuccess(doubted, found('a', 'b'), 2_000)])
       expect(afterSuccess(between, found(), 31_000).findings).toEqual(known.findings);
   });

@@ -201,6 +201,8 @@ describe('a health monitor', () => {
         'no response within 500 ms (1 health check failed)',
       );
     });
+    const { a, b } = await monitorOf('hanging').status();
+    expect([a?.isTimeout, b?.isTimeout]).toEqual([true, undefined]);
   });
 });
 

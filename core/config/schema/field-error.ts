@@ -4,6 +4,8 @@ export interface FieldError {
   /** `pools.web.backends[1].weight`; empty for the document itself. */
   readonly path: string;
   readonly message: string;
+  /** Only if a string stands where a number belongs. */
+  readonly expected?: 'number' | undefined;
 }
 
 /** Turns `['pools', 'web', 'backends', 1]` into `pools.web.backends[1]`. Unusual names are quoted in brackets. */

@@ -19,8 +19,11 @@ export function fieldErrorsOf(issue: Issue, prefix: Path = []): FieldError[] {
       return issue.keys.map((key) => ({ path: formatPath([...path, key]), message: 'unknown field' }));
     case 'invalid_key':
       return issue.issues.map((inner) => ({ path: formatPath(path), message: inner.message }));
-    default:
-      return [{ path: formatPath(path), message: issue.message + whitespaceHint(issue.input) }];
+    default: {
+      const error = { path: formatPath(path), message: issue.message + whitespaceHint(issue.input) };
+      const wantsNumber = issue.code === 'invalid_type' && ['number', 'int'].includes(issue.expected);
+      return [wantsNumber && typeof issue.input === 'string' ? { ...error, expected: 'number' } : error];
+    }
   }
 }
 

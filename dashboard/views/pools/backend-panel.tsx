@@ -52,7 +52,7 @@ export function BackendPanel(props: BackendPanelProps) {
       {mayChange && isProbed && <ProbeNow pool={row.pool} id={row.id} />}
       <Traffic row={row} />
       {health.discovered ? (
-        <p class="soft after">Discovered. To drain or disable it, add a backend with the same URL.</p>
+        <p class="soft after">Discovered. To drain or disable it, add a backend with the same ID and URL.</p>
       ) : (
         mayChange && <Actions {...props} />
       )}

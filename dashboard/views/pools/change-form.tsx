@@ -177,9 +177,9 @@ export function Field({
 }: FieldProps) {
   const noteId = useId();
   // The edge speaks of JSON types, but whoever fills in a form has typed no string.
-  const worded = (message: string) =>
-    message.replace(/, not a string$/, ', such as 2, without commas or units');
-  const messages = [...new Set(errors.map(({ message }) => sentence(worded(message))))];
+  const worded = ({ message, expected }: FieldError) =>
+    expected === 'number' ? 'must be a number, such as 2, without commas or units' : message;
+  const messages = [...new Set(errors.map((error) => sentence(worded(error))))];
   return (
     <div class="field">
       <label>

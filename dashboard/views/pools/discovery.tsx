@@ -1,7 +1,7 @@
 // Service discovery in the Pools view: the state of a pool's lookups, and the backends that they have found.
 import type { BackendHealth, Health } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
-import { lookupProblem } from '../../../core/text/lookup-problem.ts';
+import { lookupProblem } from '../../../core/discovery/lookup-problem.ts';
 import { useNow } from '../../api/hooks.ts';
 import { WallClock } from '../../words/times.ts';
 
@@ -10,12 +10,14 @@ const clock = new WallClock();
 export interface LookupsProps {
   readonly discovery: NonNullable<PoolDocument['discovery']>;
   readonly lookups: Health['pools'][string]['discovery'];
+  readonly health: Readonly<Record<string, BackendHealth>>;
 }
 
-export function Lookups({ discovery, lookups }: LookupsProps) {
+export function Lookups({ discovery, lookups, health }: LookupsProps) {
   const nowMs = useNow();
   const at = lookups?.lastSuccessAt ?? null;
-  const problem = lookups && lookupProblem(lookups);
+  const hasMembers = Object.values(health).some(({ discovered }) => discovered);
+  const problem = lookups && lookupProblem(lookups, hasMembers);
   return (
     <p class="soft lookups">
       Discovery by {discovery.type}:{' '}

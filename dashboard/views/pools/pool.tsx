@@ -70,7 +70,7 @@ export function Pool(props: PoolProps) {
           <Form target={target} pool={pool} onClose={() => setOpen(null)} />
         </Section>
       )}
-      {pool.discovery && <Lookups discovery={pool.discovery} lookups={props.lookups} />}
+      {pool.discovery && <Lookups discovery={pool.discovery} lookups={props.lookups} health={props.health} />}
       <Backends {...props} />
     </>
   );

@@ -117,7 +117,10 @@ function respond(result: ChangeReply, dryRun: boolean): Response {
     case 'version-conflict':
       throw versionConflict(result.current);
     case 'not-found':
-      throw new Problem('not-found', `${sentence(result.what)} not found`);
+      throw new Problem(
+        'not-found',
+        `${sentence(result.what)} not found${result.advice ? ` in the configuration. ${result.advice}` : ''}`,
+      );
     default:
       result satisfies never;
       throw new Error(`Cannot respond to a configuration change: unknown outcome ${JSON.stringify(result)}`);

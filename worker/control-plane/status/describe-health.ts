@@ -85,6 +85,6 @@ function vantage(probes: Probes, backend: string) {
   if (probes.type === 'silent') return { ...nothing, lastError: probes.why };
   const seen = Object.hasOwn(probes.states, backend) ? probes.states[backend] : undefined;
   if (!seen) return { ...nothing, lastError: null };
-  const { state, lastProbeAt, lastError, lastProofAt } = seen;
-  return { state, lastProbeAt, lastError, lastProofAt };
+  const { state, lastProbeAt, lastError, lastProofAt, isTimeout } = seen;
+  return { state, lastProbeAt, lastError, lastProofAt, ...(isTimeout && { isTimeout }) };
 }

@@ -99,10 +99,7 @@ async function discoveryOf({ edge }: Call<unknown, unknown>, name: string, pool:
     lastError: message,
     skipped: [],
   }));
-  const { lastSuccessAt, lastError, emptySince, skipped } = status;
-  return {
-    discovery: { type: pool.discovery.type, lastSuccessAt, lastError, emptySince, skipped: [...skipped] },
-  };
+  return { discovery: { type: pool.discovery.type, ...status, skipped: [...status.skipped] } };
 }
 
 async function probesOf(call: Call<unknown, unknown>, pool: string, vantage: string): Promise<Probes> {

@@ -1,6 +1,7 @@
 // Sticky sessions: reads from a client's cookie which backend of a pool it is bound to, and creates the cookie for a
 // response. Only this edge uses the cookie, so it is removed from what origins and the cache see.
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import { isDiscovered, memberOf } from '../../../core/discovery/members.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { cookieValues, withoutCookies } from '../../../core/http/named-values.ts';
 import type { Target } from '../../../core/http/url/target.ts';
@@ -36,8 +37,9 @@ export async function clientAffinity(
   if (rules.type === 'none' || signer === null) return null;
   const claim = await validClaim(signer, pool.name, rules, received, nowMs);
   if (claim === null) return { pool, signer, held: null, pinned: null };
-  const index = (await aliasesOf(signer, pool)).indexOf(claim.alias);
-  if (index < 0) return { pool, signer, held: null, pinned: null };
+  const found = (await aliasesOf(signer, pool)).indexOf(claim.alias);
+  if (found < 0) return { pool, signer, held: null, pinned: null };
+  const index = found % pool.backends.length;
   const { expiresAt } = claim;
   const pinned = { index, exclusive: rules.onUnavailable === 'none' };
   return { pool, signer, held: { index, expiresAt }, pinned };
@@ -83,14 +85,17 @@ const aliases = new WeakMap<AffinitySigner, WeakMap<Pool, readonly string[]>>();
 
 /**
  * The aliases (opaque names used in cookies) of a pool's backends by index, computed once for each secret and version
- * of the pool.
+ * of the pool. With discovery those of the members that they override follow, so that an override keeps their clients.
  */
 async function aliasesOf(signer: AffinitySigner, pool: RuntimePool): Promise<readonly string[]> {
   const ofSigner = aliases.get(signer) ?? new WeakMap<Pool, readonly string[]>();
   aliases.set(signer, ofSigner);
   let made = ofSigner.get(pool.config);
   if (!made) {
-    made = await Promise.all(pool.backends.map(({ id }) => signer.alias(pool.name, id)));
+    const { backends, discovery } = pool.config;
+    const configured = discovery === undefined ? [] : backends.filter((backend) => !isDiscovered(backend));
+    const ids = [...backends, ...configured.map((backend) => memberOf(backend.url) ?? backend)];
+    made = await Promise.all(ids.map(({ id }) => signer.alias(pool.name, id)));
     ofSigner.set(pool.config, made);
   }
   return made;

@@ -187,8 +187,9 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     ['origin-unreachable', 'connection refused', true],
   ])('a server is to be started only if it is not merely slow: %s', (type, reason, isStopped) => {
     const events = known([event(1, type, 'web/a', { detail: reason })]);
+    const probed = { lastProbeAt: NOW, lastError: reason, ...(!isStopped && { isTimeout: true as const }) };
     for (const [health, a] of [
-      [{ health: { path: '/' } }, { ...down, reason }],
+      [{ health: { path: '/' } }, { ...down, vantages: { default: probed } }],
       [{}, down],
       [{}, { ...healthy, ejectedUntil: NOW + 1_000 }],
       [{}, healthy],

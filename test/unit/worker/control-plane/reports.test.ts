@@ -28,6 +28,7 @@ describe('health', () => {
       lastProbeAt: 9,
       lastError: null,
       lastProofAt: null,
+      isTimeout: true,
     } as const;
     const shown = poolHealth(pool({ backends, health: { path: '/' } }), { a: healthStatus }, [
       ['default', { type: 'seen', states: { a: seen } }],
@@ -36,7 +37,9 @@ describe('health', () => {
       ...healthStatus,
       sinceTime: '1970-01-01T00:00:00.005Z',
       administrative: 'active',
-      vantages: { default: { state: 'healthy', lastProbeAt: 9, lastError: null, lastProofAt: null } },
+      vantages: {
+        default: { state: 'healthy', lastProbeAt: 9, lastError: null, lastProofAt: null, isTimeout: true },
+      },
       ejectedUntil: null,
     });
     expect(Object.keys(shown.backends)).toEqual(['a', '__proto__']);
