@@ -9,7 +9,7 @@ const HELP = `Usage: roundel <command>
   start          runs the edge on this machine, with a demo, until Ctrl-C
   init [folder]  creates a project with your own Worker around the edge
   hash-password  hashes a password for basic auth
-  bench          compares load-balancing strategies, or replays an access log
+  bench          chooses a load-balancing strategy for your pool, or replays an access log
 
 Admin commands, for the local edge or the one at --url with --token (ROUNDEL_URL, ROUNDEL_TOKEN):
 

@@ -189,6 +189,15 @@ describe('the roundel command', LONG_TIMEOUT, () => {
     const queues =
       'bench queues --workload homogeneous --strategy random --load 0.5 --dispatchers 1 --requests 1000';
     expect(await json(queues)).toMatchObject({ rows: [{ strategy: 'random' }] });
+    const choose = 'bench choose --config my.json --access-log my.log --strategy random --requests 500';
+    expect(await json(`${choose} --rate 20 --isolates 1 --live --live-seconds 1`)).toMatchObject({
+      recommendation: { verdict: 'no-choice' },
+      live: {
+        cells: expect.arrayContaining([
+          expect.objectContaining({ live: expect.objectContaining({ failureRatio: 0 }) }),
+        ]),
+      },
+    });
   });
 
   it('serves Redis clients, reloads and drains', async (test) => {

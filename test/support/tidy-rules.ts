@@ -46,6 +46,8 @@ const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];
 
 /** What the labs, the other folders of tools/bench, may import besides themselves. */
 const SHARED_BY_LABS = ['harness', 'load', 'report', 'support'];
+/** The labs that a lab builds on. */
+const BUILDS_ON: Record<string, readonly string[]> = { choose: ['queues', 'replay'] };
 
 interface Import {
   readonly specifier: string;
@@ -97,7 +99,7 @@ function importViolations(file: SourceFile): Finding[] {
     }
     if (targetComponent === component) {
       const [lab, other] = [file.path, target].map((path) => /^tools\/bench\/([^/]+)\//.exec(path)?.[1]);
-      if (lab && other && lab !== other && !SHARED_BY_LABS.includes(other)) {
+      if (lab && other && lab !== other && ![...SHARED_BY_LABS, ...(BUILDS_ON[lab] ?? [])].includes(other)) {
         refuse(`${lab} may not import the lab ${other}`);
       }
       if (component === 'core') {

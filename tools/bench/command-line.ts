@@ -4,6 +4,10 @@ import { dirname, relative, resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { visible } from '../../core/text/plain-text.ts';
 import { callersFolder } from '../../local/support/repository.ts';
+import { addChooseOptions, type ChooseFlags } from './choose/choose-options.ts';
+import { choosePlots } from './choose/choose-plots.ts';
+import { chooseText } from './choose/choose-text.ts';
+import { runChoose } from './choose/run-choose.ts';
 import type { Lab, LabResult } from './define-lab.ts';
 import { addReplayOptions, type ReplayFlags, replayInputs, wantsReplay } from './replay/replay-options.ts';
 import { replayPlots } from './replay/replay-plots.ts';
@@ -24,6 +28,7 @@ interface Flags {
 interface NamedResult extends LabResult {
   readonly name: string;
   readonly summary: string;
+  readonly isTextFirst?: boolean;
 }
 
 const folder = callersFolder();
@@ -77,6 +82,13 @@ function replay(flags: Flags & ReplayFlags): void {
   for (const warning of warnings) progress(warning);
 }
 
+async function choose(flags: Flags & ChooseFlags): Promise<void> {
+  const report = await runChoose({ ...flags, progress }, flags, folder);
+  const summary = `strategies for pool ${report.pool} of ${report.config}`;
+  const [table, plots] = [chooseText(report), choosePlots(report)];
+  show(flags, [{ name: 'choose', summary, report, table, plots, numbers: [], isTextFirst: true }]);
+}
+
 async function runAll(labs: Labs, flags: Flags): Promise<void> {
   const results: NamedResult[] = [];
   for (const [name, lab] of Object.entries(labs)) {
@@ -115,6 +127,10 @@ function programOf(programName: string, labs: Labs): Command {
 
   /** Flags may also come before the lab's name. */
   const flagsOf = (given: Partial<Flags>) => checked({ ...program.opts<Partial<Flags>>(), ...given });
+  const choosing = withFlags(program.command('choose'))
+    .description('compares the strategies on a pool of your configuration, and recommends one')
+    .action((given: Partial<Flags>) => choose(flagsOf(given)));
+  addChooseOptions(choosing);
   for (const [name, lab] of Object.entries(labs)) {
     const command = withFlags(program.command(name).description(lab.summary));
     lab.addOptions?.(command);

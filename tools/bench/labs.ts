@@ -8,6 +8,13 @@ import { cachePlots } from './cache/cache-plots.ts';
 import { cacheTable } from './cache/cache-table.ts';
 import { runCache } from './cache/run-cache.ts';
 import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
+import {
+  type AccuracyFlags,
+  accuracyText,
+  addAccuracyOptions,
+  EXAMPLES,
+  runAccuracy,
+} from './choose/run-accuracy.ts';
 import { type Lab, withOutput } from './define-lab.ts';
 import { runForwardAuth } from './forward-auth/run-forward-auth.ts';
 import { singleComparisonText } from './harness/summarize.ts';
@@ -292,6 +299,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
     summary: 'origin load while responses move to new cache shards, against normal, simulated',
     workloads: Object.entries(WARMED_SITES).map(([name, site]) => `${name.padEnd(6)} ${siteText(site)}`),
     run: withOutput(runWarming, warmingTable, ({ numbers }) => [goalsPlot('Warming, simulated', numbers)]),
+  },
+  'choose-accuracy': {
+    summary: 'the simulated p99 of `choose` against the live one, for three pools',
+    notInQuick: 'its requests take their real time',
+    addOptions: addAccuracyOptions,
+    workloads: EXAMPLES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
+    run: withOutput(
+      (flags, own: AccuracyFlags) => runAccuracy({ ...flags, ...own }),
+      accuracyText,
+      ({ numbers }) => [goalsPlot('Simulation against live', numbers)],
+    ),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',

@@ -106,6 +106,7 @@ async function makePrograms(folder: string): Promise<Set<string>> {
       'origin-mock/server.ts',
       'tools/bench/roundel-bench.ts',
       'tools/bench/queues/queue-thread.ts',
+      'tools/bench/choose/choose-thread.ts',
     ],
     entryNames: '[name]',
     outdir: folder,

@@ -23,21 +23,25 @@ export interface ReplayFlags {
 
 const DEFAULT_CAPACITIES = '1%,5%,10%,25%,50%,100%';
 
-export function addReplayOptions(command: Command): void {
-  command
-    .option('--config <file>', 'the configuration to replay the log against')
+export function addLogOptions(command: Command): Command {
+  return command
     .option(
       '--access-log <file>',
       'in the common or combined log format, as JSON, or from HAProxy, CloudFront or IIS; plain or gzip',
     )
-    .option('--against <file>', 'a second configuration: shows how many keys would move')
     .option('--host <name>', `host for log lines without one (default: ${DEFAULT_HOST})`)
     .addOption(
       new Option('--scheme <scheme>', 'scheme for log lines without one (default: http)').choices([
         'http',
         'https',
       ]),
-    )
+    );
+}
+
+export function addReplayOptions(command: Command): void {
+  command.option('--config <file>', 'the configuration to replay the log against');
+  addLogOptions(command)
+    .option('--against <file>', 'a second configuration: shows how many keys would move')
     .option(
       '--capacity <list>',
       `cache sizes, as shares of the log's distinct bytes (default: ${DEFAULT_CAPACITIES})`,
@@ -75,7 +79,7 @@ export function replayInputs(flags: ReplayFlags, folder: string) {
 }
 
 /** @param path absolute @param name as the caller wrote it */
-function readConfig(path: string, name: string): Config {
+export function readConfig(path: string, name: string): Config {
   try {
     return configFile(path, name).config;
   } catch (error) {

@@ -17,7 +17,7 @@ export interface Environment {
   readonly at: string;
   readonly seed: number;
   readonly quick: boolean;
-  /** The command as it was called, without the directory of `--html`. */
+  /** The command as it was called, without the directory of `--html` and without credentials. */
   readonly command: string;
 }
 
@@ -81,7 +81,12 @@ export function describeEnvironment(
 
 function commandLine(args: readonly string[]): string {
   // Reports are published, and the directory that one was written to means nothing to its readers.
-  const shown = args.map((arg, at) =>
+  const harmless = args.map((arg, at) =>
+    args[at - 1] === '--token'
+      ? 'TOKEN'
+      : arg.replace(/(?<=^--token=).*/s, 'TOKEN').replace(/(?<=\/\/)[^/]*@/, ''),
+  );
+  const shown = harmless.map((arg, at) =>
     args[at - 1] === '--html' ? basename(arg) : arg.replace(/(?<=^--html=).*/s, (path) => basename(path)),
   );
   const quoted = shown.map((arg) =>

@@ -17,6 +17,8 @@ export interface Section {
   readonly numbers: readonly NumberRow[];
   /** The same text as in the terminal, with every figure. */
   readonly table: string;
+  /** The text holds the conclusion, so it stands above the plots. */
+  readonly isTextFirst?: boolean;
 }
 
 const STYLE = `
@@ -57,12 +59,15 @@ function numbersHtml(numbers: readonly NumberRow[]): string {
   return `<details><summary>Figures and goals</summary><div class="scroll"><table><tr><th>figure</th><th>measured</th><th>goal</th><th></th></tr>${rows.join('')}</table></div></details>`;
 }
 
-function section({ name, summary, plots, numbers, table }: Section): string {
+function section({ name, summary, plots, numbers, table, isTextFirst }: Section): string {
+  const text = `<pre>${escaped(table)}</pre>`;
   return (
     `<section id="${escaped(name)}"><h2>${escaped(name)}</h2><p class="soft">${escaped(summary)}</p>` +
+    (isTextFirst ? text : '') +
     plots.map(figure).join('') +
     numbersHtml(numbers) +
-    `<details><summary>Everything, as in the terminal</summary><pre>${escaped(table)}</pre></details></section>`
+    (isTextFirst ? '' : `<details><summary>Everything, as in the terminal</summary>${text}</details>`) +
+    '</section>'
   );
 }
 

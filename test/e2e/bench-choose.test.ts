@@ -1,0 +1,134 @@
+// `roundel bench choose` as a user runs it: its text, its files, `--url` on a running edge, and `--live`.
+// test/unit/tools/bench/choose.test.ts tests the simulation and the recommendation.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { repository } from '../../local/support/repository.ts';
+import type { ChooseReport } from '../../tools/bench/choose/run-choose.ts';
+import { processesOfGroup } from '../support/processes-of-group.ts';
+import { startProduct, TEST_ADMIN_TOKEN } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'roundel-choosing-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+async function choose(pool: object, ...args: string[]) {
+  writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools: { web: pool } }));
+  const command = [
+    join(repository, 'local/cli.ts'),
+    'bench',
+    'choose',
+    '--config',
+    'my.json',
+    '--requests',
+    '1000',
+  ];
+  const env = { ...process.env, INIT_CWD: folder, TMPDIR: folder };
+  const child = spawn(process.execPath, [...command, '--quick', ...args], { env, detached: true });
+  const output = { stdout: '', stderr: '' };
+  for (const stream of ['stdout', 'stderr'] as const) {
+    child[stream].setEncoding('utf8').on('data', (data) => {
+      output[stream] += data;
+    });
+  }
+  const [status] = await once(child, 'close');
+  return { status, pid: child.pid ?? 0, ...output };
+}
+
+const backendsAt = (url: string) => ['a', 'b', 'c'].map((id) => ({ id, url: `${url}/${id}` }));
+
+describe('roundel bench choose', () => {
+  it('prints a table within 100 columns and the JSON to paste, and writes a report', async () => {
+    const { status, stdout, stderr } = await choose(
+      { backends: backendsAt('http://app.invalid') },
+      '--html',
+      'out.html',
+    );
+    expect(status, stderr).toBe(0);
+    const lines = stdout.trimEnd().split('\n');
+    expect(lines.filter((line) => line.length > 100)).toEqual([]);
+    const { rows, recommendation }: ChooseReport = JSON.parse(readFileSync(join(folder, 'out.json'), 'utf8'));
+    for (const { name } of rows)
+      expect(lines.some((line) => line.slice(2).startsWith(`${name} `))).toBe(true);
+    expect(recommendation.verdict).toBe('change');
+    expect(JSON.parse(lines.at(-1) ?? '')).toEqual(recommendation.strategy);
+    const html = readFileSync(join(folder, 'out.html'), 'utf8');
+    expect(html).toContain('<svg ');
+    expect(stdout + html).not.toMatch(/NaN|undefined|Infinity/);
+  });
+
+  it("takes a deployment's latencies, and keeps its token out of the report", async () => {
+    const product = await startProduct({
+      mocks: 2,
+      config: (origins) => ({
+        pools: { web: { backends: origins.map(({ name, url }) => ({ id: name, url })) } },
+        routes: [{ id: 'all', pool: 'web' }],
+      }),
+    });
+    onTestFinished(() => product.stop());
+    const pool = { backends: backendsAt('http://app.invalid') };
+    const run = (token: string) =>
+      choose(pool, '--url', product.url, '--token', token, '--strategy', 'random', '--json');
+    expect(await run(TEST_ADMIN_TOKEN)).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('five minutes'),
+    });
+    await waitUntil(async () => {
+      await (await fetch(`${product.url}/hello`)).text();
+      const headers = { authorization: `Bearer ${TEST_ADMIN_TOKEN}` };
+      const stats = await fetch(`${product.url}/_roundel/v1/stats`, { headers });
+      return ((await stats.json()) as { tens: unknown[] }).tens.length > 0;
+    });
+    const { status, stdout, stderr } = await run(TEST_ADMIN_TOKEN);
+    expect(status, stderr).toBe(0);
+    expect(JSON.parse(stdout).sources).toMatchObject({ rate: 'measured', service: 'measured' });
+    expect(stdout).toContain('--token');
+    expect(stdout).not.toContain(TEST_ADMIN_TOKEN);
+    expect(JSON.parse((await run('wrong')).stdout)).toMatchObject({ error: { code: 'failed' } });
+  });
+
+  it("runs live without a connection to the user's backends, and leaves nothing behind", async () => {
+    let connections = 0;
+    const own = createServer((_, response) => response.end()).on('connection', () => connections++);
+    await once(own.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void own.close());
+    const { port } = own.address() as AddressInfo;
+    const pool = {
+      backends: backendsAt(`http://127.0.0.1:${port}`),
+      strategy: { type: 'rendezvous', key: ['path'] },
+      health: { path: '/up', port },
+    };
+    const load = ['--rate', '30', '--service-ms', '100', '--isolates', '2', '--live-seconds', '2'];
+    const { status, stdout, stderr, pid } = await choose(
+      pool,
+      ...load,
+      '--strategy',
+      'maglev',
+      '--live',
+      '--json',
+    );
+    expect(status, stderr).toBe(0);
+    const { cells = [] } = (JSON.parse(stdout) as ChooseReport).live ?? {};
+    expect(cells.map(({ name, scenario }) => `${name} ${scenario}`)).toEqual(
+      ['maglev', 'rendezvous'].flatMap((name) => [`${name} steady`, `${name} slow`, `${name} dead`]),
+    );
+    for (const { live, simulated } of cells) {
+      // Each key reaches the same backend as in the simulation. A busy machine can only add to the latency.
+      expect(live).toMatchObject({
+        failureRatio: 0,
+        busiestShare: expect.closeTo(simulated.busiestShare, 6),
+      });
+      expect(live.p50Ms).toBeGreaterThan(0.9 * (simulated.p50Ms ?? Number.NaN));
+    }
+    expect(connections).toBe(0);
+    await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } });
+    expect(connections).toBe(1);
+    await waitUntil(() => processesOfGroup(pid).length === 0);
+    expect(readdirSync(folder).filter((name) => name.startsWith('roundel-choose'))).toEqual([]);
+  });
+});

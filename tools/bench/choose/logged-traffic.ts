@@ -1,0 +1,123 @@
+// Takes a pool's keys and arrivals from an access log. Of a long log it takes the busiest stretch, since that is when
+// the strategy matters.
+import type { Config } from '../../../core/config/schema/schema.ts';
+import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
+import { counted } from '../../../core/text/plain-text.ts';
+import { readLog } from '../replay/access-log.ts';
+import type { Scheme } from '../replay/raw-request.ts';
+import { createRouter } from '../replay/router.ts';
+import { DEFAULT_HOST } from '../replay/run-replay.ts';
+import { InputError } from '../support/input-error.ts';
+import type { LoggedTraffic } from './model.ts';
+import { numberText, percentText } from './words.ts';
+
+export interface LogSource {
+  readonly name: string;
+  readonly text: string;
+  readonly host: string | undefined;
+  readonly scheme: Scheme | undefined;
+}
+
+export interface LogReading {
+  readonly traffic: LoggedTraffic;
+  /** Requests per second in the stretch; null if the log has no times. */
+  readonly rate: number | null;
+  readonly notes: readonly string[];
+}
+
+interface Line {
+  readonly at: number | null;
+  readonly key: string;
+  readonly client: string;
+}
+
+const STRETCH_MAX = 20_000;
+const FEW_REQUESTS = 1_000;
+const PROGRESS_EVERY = 200_000;
+
+export function readTraffic(
+  { name, text, host, scheme }: LogSource,
+  config: Config,
+  pool: string,
+  keySources: readonly string[],
+  progress: (line: string) => void,
+): LogReading {
+  // Only the pool of a request matters here, so no hash table needs to be built.
+  const pools = Object.entries(config.pools).map(([id, one]) => [id, { ...one, backends: [] }]);
+  const router = createRouter({ ...config, pools: Object.fromEntries(pools) }, 1);
+  const lines: Line[] = [];
+  const count = { all: 0, skipped: 0, hits: 0, maybeHits: 0, unsampled: 0 };
+  for (const entry of readLog(text, name, host ?? DEFAULT_HOST, scheme ?? null)) {
+    if (++count.all % PROGRESS_EVERY === 0) progress(`choose: line ${entry.line} of ${name}`);
+    if (!('target' in entry)) {
+      count.skipped++;
+      continue;
+    }
+    const destination = router.route(entry);
+    if (destination === null || destination === 'static' || destination.pool !== pool) continue;
+    const { at, own, target, fields, clientIp } = entry;
+    if (own?.cache === 'hit') {
+      count.hits++;
+      continue;
+    }
+    if (!own && destination.route.cache.enabled) count.maybeHits++;
+    count.unsampled += own && own.sampleRatio > 0 ? 1 / own.sampleRatio : 1;
+    lines.push({
+      at,
+      key: strategyKey({ target, received: fields, clientIp }, keySources),
+      client: clientIp,
+    });
+  }
+  if (lines.length === 0) {
+    const why =
+      count.hits > 0 ? 'the cache served them all' : '--host and --scheme stand in for what lines lack';
+    throw new InputError(
+      `Cannot use ${name}: none of its ${counted(count.all, 'line')} reaches pool ${pool} (${why})`,
+    );
+  }
+
+  const timed = lines.filter((line): line is Line & { at: number } => line.at !== null);
+  const hasTimes = timed.length > lines.length / 2;
+  const traffic = hasTimes ? busiestStretch(timed) : { ...keysOf(lines.slice(-STRETCH_MAX)), times: null };
+  const sampling = count.unsampled / lines.length;
+  const keyless = traffic.keys.filter((key) => key === '').length / traffic.keys.length;
+  const notes = [
+    !hasTimes && 'The log has no times, so requests arrive at random.',
+    lines.length < FEW_REQUESTS &&
+      `The log has only ${counted(lines.length, 'request')} for this pool. They are repeated, so its rate and keys may not be typical.`,
+    count.skipped > 0 && `Lines of the log that are no valid requests were skipped: ${count.skipped}.`,
+    count.hits > 0 && `Cache hits in the log were left out: ${count.hits}.`,
+    count.maybeHits > 0 &&
+      'The log does not say what the cache would serve, so all its requests count. Give the rate of misses with --rate.',
+    sampling > 1 && `The log is sampled, so its rate was multiplied by ${numberText(sampling)}.`,
+    keyless > 0.05 &&
+      `${percentText(keyless)} of the log's requests have no hash key (${keySources.join(', ')}). Hashing sends them to random backends.`,
+    keyless === 0 &&
+      new Set(traffic.keys).size === 1 &&
+      `All requests of the log have the same hash key (${keySources.join(', ')}), as behind a proxy. Try another with --key.`,
+  ];
+  return {
+    traffic,
+    rate: traffic.times && (sampling * 1_000 * traffic.keys.length) / traffic.times.spanMs,
+    notes: notes.filter((note) => note !== false),
+  };
+}
+
+const keysOf = (lines: readonly Line[]) => ({
+  keys: lines.map(({ key }) => key),
+  clients: lines.map(({ client }) => client),
+});
+
+function busiestStretch(lines: (Line & { readonly at: number })[]): LoggedTraffic {
+  const times = lines.sort((a, b) => a.at - b.at).map(({ at }) => at);
+  const length = Math.min(STRETCH_MAX, lines.length);
+  const spanFrom = (first: number) => (times[first + length - 1] as number) - (times[first] as number);
+  let best = 0;
+  for (let first = 1; first + length <= lines.length; first++)
+    if (spanFrom(first) < spanFrom(best)) best = first;
+  const resolutionMs = times.every((at) => at % 1_000 === 0) ? 1_000 : 1;
+  const offsetsMs = times.slice(best, best + length).map((at) => at - (times[best] as number));
+  // The stretch is repeated, so the gap after its last request belongs to it.
+  const spanMs = spanFrom(best) + Math.max(resolutionMs, spanFrom(best) / Math.max(1, length - 1));
+  return { ...keysOf(lines.slice(best, best + length)), times: { offsetsMs, resolutionMs, spanMs } };
+}

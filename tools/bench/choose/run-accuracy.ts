@@ -1,0 +1,150 @@
+// Measures how well the simulation of `bench choose` predicts the real edge: its p99 against that of `--live`, for three
+// pools. Service times are long, so that the edge's own time and a busy machine hardly count.
+import type { Command } from 'commander';
+import type { PoolDocument } from '../../../core/config/schema/schema.ts';
+import { checkedConfig } from '../../../local/start/config-file.ts';
+import type { LabOptions, LabReport } from '../harness/lab.ts';
+import { describeEnvironment } from '../report/environment.ts';
+import { type NumberRow, row } from '../report/number-row.ts';
+import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { namedList } from '../support/list-options.ts';
+import { median } from '../support/statistics.ts';
+import { buildModel } from './build-model.ts';
+import type { ChooseFlags } from './choose-options.ts';
+import { chooseText, deviationOf } from './choose-text.ts';
+import { type ChooseReport, compareOn } from './run-choose.ts';
+
+interface Example {
+  readonly name: string;
+  readonly summary: string;
+  readonly pool: PoolDocument;
+  readonly flags: ChooseFlags;
+}
+
+export interface AccuracyFlags {
+  readonly pool?: readonly Example[];
+}
+
+export interface AccuracyReport extends LabReport<'choose-accuracy'> {
+  readonly pools: readonly ChooseReport[];
+}
+
+/** Leaves room to repeat the strategies that choose at random. */
+const ROUNDS = 2;
+const UTILIZATION_MAX = 0.8;
+const DEVIATION_MAX = 0.25;
+
+const backends = (...settings: readonly object[]) =>
+  settings.map((own, i) => ({ id: `b${i}`, url: `http://b${i}.invalid`, ...own }));
+const all = (value: number, others: Record<string, number> = {}) =>
+  new Map([['', value], ...Object.entries(others)]);
+
+export const EXAMPLES: readonly Example[] = [
+  {
+    name: 'equal',
+    summary: '4 equal backends with 2 workers each, 1 isolate, 55 % utilization',
+    pool: { backends: backends({}, {}, {}, {}) },
+    flags: {
+      strategy: ['random', 'least-requests', 'peak-ewma'],
+      rate: 22,
+      serviceMs: all(200),
+      concurrency: all(2),
+      isolates: 1,
+      slowdown: 1.4,
+    },
+  },
+  {
+    name: 'weighted',
+    summary: 'weights 1:2:4, a standby and health checks, 4 isolates, 54 % utilization',
+    pool: {
+      backends: backends({ weight: 1 }, { weight: 2 }, { weight: 4 }, { weight: 4, priority: 1 }),
+      strategy: { type: 'weighted-round-robin' },
+      health: { path: '/health' },
+    },
+    flags: {
+      strategy: ['weighted-random', 'least-requests', 'peak-ewma'],
+      rate: 19,
+      serviceMs: all(400),
+      concurrency: all(8, { b0: 2, b1: 4 }),
+      isolates: 4,
+      slowdown: 1.4,
+    },
+  },
+  {
+    name: 'hashed',
+    summary:
+      '8 backends of two speeds, hashed by path, with maxInFlight and a queue, 2 isolates, 50 % utilization',
+    pool: {
+      backends: backends(...new Array(8).fill({ maxInFlight: 3 })),
+      strategy: { type: 'maglev', key: ['path'] },
+      queue: { max: 50, timeoutMs: 5_000 },
+    },
+    flags: {
+      strategy: ['consistent-hash', 'maglev', 'rendezvous', 'first-available'],
+      rate: 22,
+      serviceMs: all(500, { b6: 750, b7: 750 }),
+      concurrency: all(3),
+      isolates: 2,
+      slowdown: 1.5,
+    },
+  },
+];
+
+export function addAccuracyOptions(command: Command): void {
+  command.option('--pool <list>', 'which of the workloads below (default: all)', namedList('pool', EXAMPLES));
+}
+
+export async function runAccuracy(options: LabOptions & AccuracyFlags): Promise<AccuracyReport> {
+  const pools: ChooseReport[] = [];
+  for (const { name, pool, flags } of options.pool ?? EXAMPLES) {
+    options.progress(`choose-accuracy: pool ${name}`);
+    const document = JSON.stringify({ pools: { [name]: pool } });
+    const { config } = checkedConfig(new TextEncoder().encode(document), name);
+    const described = buildModel(config, name, flags, null, null);
+    const report = await compareOn(
+      described,
+      config,
+      name,
+      { ...flags, live: true },
+      { ...options, roundsMin: ROUNDS },
+    );
+    pools.push({ ...report, config: 'the configuration' });
+  }
+  const { seed, quick } = options;
+  const environment = describeEnvironment({ seed, quick }, ['workerd']);
+  return { lab: 'choose-accuracy', environment, pools, numbers: pools.flatMap(accuracyNumbers) };
+}
+
+export function accuracyNumbers({ pool, rows, live }: ChooseReport): NumberRow[] {
+  const cells = (live?.cells ?? []).map((cell) => {
+    const long = rows.find(({ name }) => name === cell.name)?.[cell.scenario];
+    return {
+      isCalm: (long?.utilization ?? 1) < UTILIZATION_MAX,
+      same: Math.abs(deviationOf(cell) ?? Number.POSITIVE_INFINITY),
+      table: Math.abs((long?.p99Ms ?? 0) / (cell.live.p99Ms ?? 0) - 1),
+    };
+  });
+  const calm = cells.filter(({ isCalm }) => isCalm);
+  const worst = (values: readonly number[]) => (values.length === 0 ? Number.NaN : Math.max(...values));
+  const same = calm.map((cell) => cell.same);
+  return [
+    row(
+      `${pool}: p99 off, worst of ${calm.length} cells below 80 % utilization`,
+      worst(same),
+      'ratio',
+      '≤',
+      DEVIATION_MAX,
+    ),
+    row(`${pool}: their median`, median(same), 'ratio'),
+    row(
+      `${pool}: their worst with the p99 of the long simulation`,
+      worst(calm.map((cell) => cell.table)),
+      'ratio',
+    ),
+    row(`${pool}: worst of all ${cells.length} cells`, worst(cells.map((cell) => cell.same)), 'ratio'),
+    row(`${pool}: p99 of the edge's own delay`, live?.overheadMs ?? Number.NaN, 'ms'),
+  ];
+}
+
+export const accuracyText = ({ pools, numbers, environment }: AccuracyReport): string =>
+  [...pools.map(chooseText), numbersTable(numbers), environmentText(environment)].join('\n\n');
