@@ -9,9 +9,10 @@ import { PROPERTIES, violationsOf } from '../model/oracle.ts';
 import { describeViolation } from '../model/report.ts';
 import { groupOf } from '../model/route-defaults.ts';
 import { type Runner, startRunner } from '../model/runner.ts';
+import { SLICE_CONTROLS } from '../model/slices.ts';
 
 const DEFAULT_CONFIGS = 140;
-const CONTROLS = { ...ROUTE_CONTROLS, ...CACHE_CONTROLS };
+const CONTROLS = { ...ROUTE_CONTROLS, ...CACHE_CONTROLS, ...SLICE_CONTROLS };
 
 function setting(name: string): number | undefined {
   const value = process.env[name];

@@ -27,6 +27,7 @@ import {
 } from './route-meaning.ts';
 import { limitOf } from './shared-limits.ts';
 import { DENIED_STATUS, FORGED_HEADERS } from './sign-in.ts';
+import { isForSlice, slices } from './slices.ts';
 import { outage, staleness } from './stale-oracle.ts';
 import type { HeaderMap, Route } from './types.ts';
 import { isRevalidation, withdrawal } from './withdrawal-oracle.ts';
@@ -54,7 +55,7 @@ function* access(one: Case, all: readonly Case[]): Faults {
 
 /** Headers that the edge, the cache, the transport or the platform writes. header-oracle.ts checks the request id. */
 const WRITTEN_EN_ROUTE =
-  /^(host|via|cdn-loop|forwarded|x-forwarded-.*|x-real-ip|cf-.*|connection|upgrade|sec-websocket-.*|content-length|transfer-encoding|accept-encoding|if-none-match|if-modified-since|roundel-mirror|x-request-id)$/;
+  /^(host|via|cdn-loop|forwarded|x-forwarded-.*|x-real-ip|cf-.*|connection|upgrade|sec-websocket-.*|content-length|transfer-encoding|accept-encoding|if-none-match|if-modified-since|range|if-range|roundel-mirror|x-request-id)$/;
 /** ownership-oracle.ts and identity-oracle.ts check these. */
 const CLAIMS = [...URL_OVERRIDES, ...LOOKALIKES, ...FORGED_HEADERS];
 const endToEnd = (headers: HeaderMap) =>
@@ -64,7 +65,7 @@ const endToEnd = (headers: HeaderMap) =>
       .sort(),
   );
 
-/** A background refresh may leave out the cookies and credentials that do not select the response. */
+/** A background refresh, or a request for a slice, may leave out the cookies and credentials that do not select the response. */
 function anonymous(
   route: Route,
   { cookie = '', ...others }: HeaderMap,
@@ -87,11 +88,10 @@ function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries
     return forwardedHeaders(route, request, isPasswordChecked);
   });
   const vary = source?.reply.headers.vary?.split(', ') ?? [];
-  const allowed = isHit
-    ? expected.flatMap((headers) => [headers, ...anonymous(route, headers, vary)])
-    : expected;
+  const forCache = expected.flatMap((headers) => [headers, ...anonymous(route, headers, vary)]);
   const forwarded = forwardedQuery(route, request);
   for (const { pool, target, headers } of deliveries) {
+    const allowed = isHit || isForSlice({ headers }) ? forCache : expected;
     if (!allowed.map(endToEnd).includes(endToEnd(headers)))
       yield `wrong headers: ${pool} got ${endToEnd(headers)}`;
     if (target !== withoutDotSegments(request.path) + forwarded) yield `wrong target: ${pool} got ${target}`;
@@ -246,6 +246,7 @@ export const PROPERTIES: Record<string, Partial<Record<Case['kind'], Check>>> = 
   "every response has its route's headers, filled for its own request": { request: routeHeaders },
   'exactly the allowed origins may read a response': { request: cors, preflight },
   'origins get whole bodies up to the limit, and no others': { request: bodies },
+  'a body in slices belongs to the response that brought its headers': { request: slices },
   'TTLs stay within their bounds': { request: ttls },
 };
 

@@ -10,6 +10,7 @@ import { readPath } from './path-readers.ts';
 import { BINDING, POOLS } from './pools.ts';
 import { replyTo, stateOf } from './replies.ts';
 import { AUTH_POOL, authReply } from './sign-in.ts';
+import { isSliced, PAGE_BYTES, withRanges } from './slices.ts';
 import type { HeaderMap, History, Reply } from './types.ts';
 
 const PROBE_PATH = '/probe';
@@ -127,8 +128,18 @@ function respond(
   });
   const state = stateOf(site, { period, pool, headers, resource });
   const received = { requestId, period, pool, method, target, headers, body, resource, version, state };
-  const { user, reply } = replyTo(site, received, `mark ${site.seed} ${deliveries.length}`);
+  const mark = `mark ${site.seed} ${deliveries.length}`;
+  const { user, reply: whole } = replyTo(site, received, mark);
+  const isPage =
+    method === 'GET' && whole.status === 200 && whole.headers.etag && !state?.startsWith('large');
+  const hasRanges = isSliced(site) && isPage;
+  const reply = hasRanges ? withRanges(whole, headers) : whole;
   deliveries.push({ ...received, user, reply });
   const after = isIn(FAILURES, state) ? history.burstArrived : undefined;
-  return { ...(state && reply.status !== 304 ? PAGE_STATES[state] : {}), ...reply, after };
+  return {
+    ...(state && reply.status !== 304 ? PAGE_STATES[state] : {}),
+    ...reply,
+    after,
+    ...(hasRanges && { padding: PAGE_BYTES - mark.length }),
+  };
 }

@@ -13,6 +13,7 @@ import { headersOf, startOrigins } from './origins.ts';
 import { EDGES } from './plan.ts';
 import { AFFINITY_COOKIE, POOLS, servingPool } from './pools.ts';
 import { defaultsOf, writtenRoute } from './route-defaults.ts';
+import { isForSlice, isSliced, withSlices } from './slices.ts';
 import { BOUND_MS, PAUSES, RECONFIGURED } from './timeline.ts';
 import { Turns } from './turns.ts';
 import type {
@@ -95,10 +96,10 @@ export async function startRunner(): Promise<Runner> {
       for (const [number, pause] of PAUSES.entries()) {
         await clock.advance(product, pause);
         if (number === 0 || RECONFIGURED.includes(number)) {
-          const meant = sites.flatMap(({ rewriting = [], periods }) => [
-            ...rewriting,
-            ...(periods[number]?.routes ?? []),
-          ]);
+          const meant = sites.flatMap((site) => {
+            const own = [...(site.rewriting ?? []), ...(site.periods[number]?.routes ?? [])];
+            return isSliced(site) ? own.map(withSlices) : own;
+          });
           const routes = meant.map((route) => writtenRoute(route, routeDefaults));
           const config = { ...SETTINGS, pools: origins.pools, routeDefaults, routes } as ConfigDocument;
           await despiteIdleClose(() => product.configure(config));
@@ -134,10 +135,23 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     const latencyMs = performance.now() - sentAt;
     const [, seed, number] = /^mark (\d+) (\d+) *$/.exec(body || (head.headers['x-mark'] ?? '')) ?? [];
     if (seed && Number(seed) !== site.seed) throw new Error(`${request.id} got a response of site ${seed}`);
-    const source = deliveries[Number(number)];
+    const ofBody = deliveries[Number(number)];
+    const slice = ofBody && isForSlice(ofBody) ? ofBody : undefined;
+    const source = slice ? deliveries[Number(head.headers['x-mark']?.split(' ')[2])] : ofBody;
     const [given] = head.affinityCookie?.split(';') ?? [];
     if (given && source) affinities.set(request.user, { pool: source.pool, cookie: given });
-    return { request, period, step, latencyMs, ...head, source, heldPool: held?.pool, explanation, purges };
+    return {
+      request,
+      period,
+      step,
+      latencyMs,
+      ...head,
+      source,
+      slice,
+      heldPool: held?.pool,
+      explanation,
+      purges,
+    };
   };
   const publish = async (purge: Purge, period: Period, step: Step): Promise<Purge> => {
     const { by, value, isStrict, sender } = purge;

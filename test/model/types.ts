@@ -211,6 +211,8 @@ export interface Exchange {
   readonly affinityCookie: string | undefined;
   /** The origin request that produced the response. Undefined if the edge produced it. */
   readonly source: Delivery | undefined;
+  /** The origin request that produced the body, if that was a request for a slice. */
+  readonly slice?: Delivery | undefined;
   readonly explanation: Explanation | undefined;
   /**
    * The purges that had completed, and were past the staleness bound, before the request was sent. The nth purge

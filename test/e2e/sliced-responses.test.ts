@@ -1,0 +1,361 @@
+// Responses above `maxObjectBytes` on a route with `maxSlicedBytes`: what clients get, and what the origin is asked.
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SLICE_BYTES as SLICE } from '../../core/cache/storing/slices.ts';
+import { type Deviation, type OriginFile, seededBytes, startFileOrigin } from '../support/file-origin.ts';
+import { type Product, startProduct } from '../support/product.ts';
+import { waitUntil } from '../support/wait-until.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
+
+const LARGE = 2 * SLICE + 1_000;
+/** One slice. */
+const SMALL = 5_000;
+const HOST = 'sliced.test';
+const BREAKABLE = 'test/support/failing-slices-worker.ts';
+
+let product: Product;
+let origin: Awaited<ReturnType<typeof startFileOrigin>>;
+
+function configWith(maxSlicedBytes: number) {
+  const cache = { enabled: true, maxObjectBytes: 1_000, consistency: 'linearizable' } as const;
+  return {
+    pools: { files: { backends: [{ id: 'a', url: origin.url }], outlier: { maxEjectedRatio: 0 } } },
+    routes: [
+      { id: 'sliced', match: { hosts: [HOST] }, pool: 'files', cache: { ...cache, maxSlicedBytes } },
+      { id: 'whole', match: { hosts: ['whole.test'] }, pool: 'files', cache },
+    ],
+    shards: { count: 2, replicas: 1 },
+  };
+}
+
+beforeAll(async () => {
+  origin = await startFileOrigin();
+  product = await startProduct({ edges: 2, entry: BREAKABLE, config: configWith(LARGE) });
+  const file = origin.add(100);
+  for (const edge of [0, 1])
+    await waitUntil(async () => (await get(file, {}, { edge })).cache.includes('hit'));
+});
+afterAll(async () => {
+  await product?.stop();
+  origin?.stop();
+});
+
+type Options = EdgeRequest & { readonly edge?: number; readonly host?: string };
+
+async function get({ path }: OriginFile, headers = {}, { edge = 0, host = HOST, ...more }: Options = {}) {
+  const response = await requestEdge(product.urls[edge] ?? '', host, { path, headers, ...more });
+  return { ...response, cache: String(response.headers['cache-status']) };
+}
+
+/** Reads a range, or else all, and checks that it has the file's present bytes. Returns Cache-Status. */
+async function read(
+  file: OriginFile,
+  range?: readonly [number, number],
+  options: Options = {},
+  headers = {},
+) {
+  const [first, last] = range ?? [0, file.bytes.length - 1];
+  const response = await get(
+    file,
+    { ...headers, ...(range && { range: `bytes=${first}-${last}` }) },
+    options,
+  );
+  expect([response.status, response.headers['content-range']]).toEqual(
+    range ? [206, `bytes ${first}-${last}/${file.bytes.length}`] : [200, undefined],
+  );
+  expect(response.body.equals(file.bytes.subarray(first, last + 1))).toBe(true);
+  return response.cache;
+}
+
+/** The last slice may be stored after it is sent, and a second reader waits for that. */
+async function fill(file: OriginFile, range?: readonly [number, number]): Promise<void> {
+  await read(file, range);
+  await read(file, range);
+  file.requests.length = 0;
+}
+
+const asked = ({ requests }: OriginFile) =>
+  requests.map(({ headers, status }) => `${headers.range} ${status}`);
+const slice = (index: number, length = LARGE) =>
+  `bytes=${index * SLICE}-${Math.min((index + 1) * SLICE, length) - 1} 206`;
+const onSlices = (deviation: Deviation) => (headers: object) =>
+  'if-range' in headers ? deviation : undefined;
+
+function change(file: OriginFile, etag: string): void {
+  file.bytes = seededBytes(`${file.path} changed to ${etag}`, file.bytes.length);
+  file.headers.etag = etag;
+}
+
+async function purge(json: object): Promise<void> {
+  expect((await product.admin('/v1/purge', { method: 'POST', json })).status).toBe(200);
+}
+
+const eventsOf = async (type: string) =>
+  ((await (await product.admin(`/v1/events?type=${type}`)).json()) as { events: { subject: string }[] })
+    .events;
+
+describe('a large file', () => {
+  it('is fetched once, a slice at a time and only where clients read', async () => {
+    const file = origin.add(LARGE);
+    expect(await read(file, [SLICE + 5, SLICE + 9])).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored');
+    expect(asked(file)).toEqual([`bytes=${SLICE + 5}-${SLICE + 9} 206`, slice(1)]);
+    expect(await read(file, [SLICE - 1, SLICE], { edge: 1 })).toBe('Roundel; fwd=partial');
+    expect(await read(file)).toContain('; hit');
+    expect(await read(file, [LARGE - 1, LARGE - 1])).toContain('; hit');
+    expect(asked(file).slice(1)).toEqual([slice(1), slice(0), slice(2)]);
+    await waitUntil(async () => {
+      const text = await (await product.admin('/metrics')).text();
+      return ['hit', 'miss'].every((result) =>
+        new RegExp(`slices_total{result="${result}"} [1-9]`).test(text),
+      );
+    });
+    const { cache } = await product.api.explain({ url: `http://${HOST}${file.path}` });
+    expect(cache).toEqual({ decision: 'hit', reason: expect.stringContaining(`${LARGE} bytes in slices`) });
+  });
+
+  it('costs a crowd of range requests at two edges one head and one fetch of each slice', async () => {
+    const file = origin.add(LARGE);
+    await Promise.all(
+      [...Array(6).keys()].map((n) => read(file, [SLICE - 9 + n, SLICE + n], { edge: n % 2 })),
+    );
+    expect(asked(file).slice(1)).toEqual([slice(0), slice(1)]);
+  });
+
+  it('answers HEAD, conditions and unsatisfiable ranges without a slice', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [LARGE - 1, LARGE - 1]);
+    const head = await get(file, {}, { method: 'HEAD' });
+    expect([head.status, head.headers['content-length']]).toEqual([200, String(LARGE)]);
+    expect((await get(file, { 'if-none-match': '"1"' })).status).toBe(304);
+    const beyond = await get(file, { range: `bytes=${LARGE}-` });
+    expect([beyond.status, beyond.headers['content-range']]).toEqual([416, `bytes */${LARGE}`]);
+    const suffix = await get(file, { range: 'bytes=-7', 'if-range': '"1"' });
+    expect([suffix.status, suffix.body]).toEqual([206, file.bytes.subarray(-7)]);
+    expect((await get(file, { 'cache-control': 'only-if-cached' })).status).toBe(504);
+    expect(asked(file)).toEqual([]);
+    await read(file, undefined, {}, { range: 'bytes=-7', 'if-range': '"0"' });
+  });
+
+  it('passes several ranges through', async () => {
+    const file = origin.add(SMALL);
+    await fill(file);
+    expect((await get(file, { range: 'bytes=0-1,9-10' })).cache).toMatch(/fwd=bypass.*detail=range/);
+    expect(asked(file)).toEqual(['bytes=0-1,9-10 200']);
+  });
+
+  it.each([
+    ['not-sliceable', SMALL, { etag: undefined }],
+    ['not-sliceable', SMALL, { etag: 'W/"1"' }],
+    ['not-sliceable', SMALL, { 'accept-ranges': undefined }],
+    ['too-large', LARGE + 1, {}],
+    ['private', SMALL, { 'cache-control': 'private, max-age=3600' }],
+  ])('passes through as %s with %i bytes and %o', async (reason, length, headers) => {
+    const file = origin.add(length, headers);
+    for (const _ of [1, 2]) expect(await read(file)).toContain(`detail=${reason}`);
+    const { notCached } = await product.api.explain({ url: `http://${HOST}${file.path}` });
+    expect(notCached?.reasons).toMatchObject([{ reason, remedy: expect.stringMatching(/\S/) }]);
+  });
+
+  it('leaves no part in a shard on a route without slices', async () => {
+    const file = origin.add(SMALL);
+    for (const _ of [1, 2])
+      expect(await read(file, [5, 9], { host: 'whole.test' })).toMatch(/uri-miss; fwd-status=206; detail/);
+  });
+
+  it('is a miss once the route does not slice', async () => {
+    const file = origin.add(SMALL);
+    await fill(file);
+    await product.configure(configWith(0));
+    expect(await read(file).finally(() => product.configure(configWith(LARGE)))).toContain(
+      'detail=too-large',
+    );
+    expect(await read(file)).toContain('; hit');
+  });
+});
+
+describe('a purge', () => {
+  it.each<[string, (path: string) => Promise<unknown>]>([
+    ['URL', (path) => purge({ urls: [`http://${HOST}${path}`] })],
+    ['tag', () => purge({ tags: ['films'] })],
+    ['prefix', (path) => purge({ prefixes: [`http://${HOST}${path.replace('film', '')}`] })],
+    ['everything', () => purge({ all: true })],
+    ['a write', (path) => requestEdge(product.url, HOST, { method: 'DELETE', path })],
+  ])('by %s reaches the slices, although the ETag stays the same', async (_, run) => {
+    const file = origin.add(SMALL, { 'roundel-cache-tag': 'films' });
+    await fill(file);
+    change(file, '"1"');
+    await run(file.path);
+    await read(file, [7, 99], { edge: 1 });
+    expect(await read(file)).toContain('; hit');
+  });
+
+  it('refuses a head whose fetch began before it', async () => {
+    const file = origin.add(SMALL);
+    file.deviate = async () => {
+      file.deviate = undefined;
+      await purge({ urls: [`http://${HOST}${file.path}`] });
+      return undefined;
+    };
+    await read(file, [0, 9]);
+    change(file, '"1"');
+    expect(await read(file)).toContain('uri-miss');
+  });
+
+  it.each([undefined, [3, 9] as const])('that is soft costs one 304, with the range %j', async (range) => {
+    const file = origin.add(SMALL);
+    await fill(file);
+    await purge({ urls: [`http://${HOST}${file.path}`], soft: true });
+    expect(await read(file, range)).toContain('fwd-status=304');
+    expect(await read(file)).toContain('; hit');
+    expect(file.requests.map(({ status }) => status)).toEqual([304]);
+  });
+});
+
+describe('a stale head', () => {
+  it('is refreshed in the background, and keeps its slices', async () => {
+    const file = origin.add(SMALL, {
+      'cache-control': 'max-age=600, stale-while-revalidate=3600',
+      age: '700',
+    });
+    await read(file);
+    file.headers.age = undefined;
+    await waitUntil(async () => /ttl=\d/.test(await read(file)));
+    expect(asked(file)).toEqual(['undefined 200', slice(0, SMALL), 'undefined 304']);
+  });
+
+  it('serves its stored slices while the origin fails', async () => {
+    const file = origin.add(SMALL);
+    await fill(file);
+    await purge({ urls: [`http://${HOST}${file.path}`], soft: true });
+    file.deviate = () => ({ status: 503 });
+    expect(await read(file, [1, 2])).toContain('stale-if-error');
+  });
+});
+
+describe('a file that changes at the origin', () => {
+  it('makes a request start over before its headers are sent', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    change(file, '"2"');
+    expect(await read(file, [LARGE - 9, LARGE - 1])).toContain('stored');
+    await read(file, [0, 9], { edge: 1 });
+  });
+
+  it('aborts the download in progress, and no other', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    change(file, '"2"');
+    await expect(get(file)).rejects.toThrow();
+    await read(file);
+  });
+
+  it.each([404, 403])('is gone for everybody once a slice gets %i', async (status) => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    file.deviate = () => ({ status, headers: { 'cache-control': 'no-store' } });
+    expect((await get(file, { range: `bytes=${SLICE}-` })).status).toBe(status);
+    expect((await get(file, { range: 'bytes=0-9' }, { edge: 1 })).status).toBe(status);
+  });
+
+  it.each<[string, Deviation]>([
+    ['another ETag', { headers: { etag: '"other"' } }],
+    ['no range', { ignoresRange: true }],
+  ])('passes through if its slices keep coming with %s', async (_, deviation) => {
+    const file = origin.add(SMALL);
+    file.deviate = onSlices(deviation);
+    expect(await read(file)).toContain('unstable-etag');
+    file.requests.length = 0;
+    expect(await read(file)).toContain('unstable-etag');
+    expect(asked(file)).toEqual(['undefined 200']);
+    await waitUntil(async () => JSON.stringify(await eventsOf('slicing-paused')).includes(file.path));
+  });
+});
+
+describe('a failing origin', () => {
+  it.each<Deviation>([{ status: 500 }, { isCut: true }])(
+    'with %o costs no stored slice',
+    async (deviation) => {
+      const file = origin.add(LARGE);
+      await fill(file, [0, 9]);
+      file.deviate = onSlices(deviation);
+      await expect(get(file)).rejects.toThrow();
+      expect(await read(file, [SLICE, SLICE + 9])).toContain('detail=slice-failed');
+      file.deviate = undefined;
+      file.requests.length = 0;
+      await read(file);
+      expect(asked(file)).toEqual([slice(1), slice(2)]);
+    },
+  );
+});
+
+describe('personal requests and responses', () => {
+  it("fetch the slices of an anonymous head without the client's cookies", async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    await read(file, [LARGE - 1, LARGE - 1], {}, { cookie: 'session=a', 'x-other': 'kept' });
+    expect(file.requests.map(({ headers }) => [headers.cookie, headers['x-other']])).toEqual([
+      [undefined, 'kept'],
+    ]);
+  });
+
+  it('give a cookie only to the client for which it was set', async () => {
+    const file = origin.add(SMALL, { 'set-cookie': 'visit=1' });
+    expect((await get(file)).headers['set-cookie']).toEqual(['visit=1']);
+    const { cache, headers } = await get(file);
+    expect([cache, headers['set-cookie']]).toEqual([expect.stringContaining('; hit'), undefined]);
+  });
+
+  it('store no slice for a client that forbids it', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    await read(file, [LARGE - 1, LARGE - 1], {}, { 'cache-control': 'no-store' });
+    for (const _ of [1, 2]) await read(file, [LARGE - 1, LARGE - 1]);
+    expect(asked(file)).toEqual([slice(2), slice(2)]);
+  });
+});
+
+describe('the store', () => {
+  it.each<[string, (path: string) => void]>([
+    ['lost', (path) => rmSync(path)],
+    ['short', (path) => truncateSync(path, 100)],
+    ['corrupt', (path) => writeFileSync(path, readFileSync(path).fill(0, 10, 99))],
+  ])('may have a %s slice, which is a miss', async (_, damage) => {
+    const folder = join(product.stateDir, 'slices');
+    const before = new Set(readdirSync(folder));
+    const file = origin.add(SMALL);
+    await fill(file);
+    const generation = readdirSync(folder).find((name) => !before.has(name));
+    damage(join(folder, `${generation}/0`));
+    expect(await read(file)).toBe('Roundel; fwd=partial');
+    expect(await read(file)).toContain('; hit');
+    expect(asked(file)).toEqual([slice(0, SMALL)]);
+  });
+
+  it('may be full: the rest comes in one request, and the status says so', async () => {
+    const file = origin.add(LARGE);
+    await read(file, undefined, {}, { 'x-test-slices': 'full' });
+    expect(asked(file)).toEqual(['undefined 200', slice(0), `bytes=${SLICE}-${LARGE - 1} 206`]);
+    await waitUntil(async () => JSON.stringify(await product.api.status()).includes('store for slices'));
+    expect((await eventsOf('cache-bypassed')).map(({ subject }) => subject)).toContain('slices');
+  });
+
+  it('may be down: the range comes from the origin, and only in the version of the head', async () => {
+    const file = origin.add(LARGE);
+    const down = { 'x-test-slices': 'down' };
+    await fill(file, [0, 9]);
+    expect(await read(file, [5, SLICE + 5], {}, down)).toBe('Roundel; fwd=bypass; detail=slices-unavailable');
+    expect(asked(file)).toEqual([`bytes=5-${SLICE + 5} 206`]);
+    change(file, '"2"');
+    expect((await get(file, down)).headers.etag).toBe('"2"');
+  });
+});
+
+describe("an isolate's limits", () => {
+  it('pass a download through if the memory budget has no room', async () => {
+    const file = origin.add(SMALL);
+    await fill(file);
+    expect(await read(file, undefined, {}, { 'x-test-slices': 'no-memory' })).toContain('detail=no-memory');
+    expect(await read(file)).toContain('; hit');
+  });
+});

@@ -1,0 +1,25 @@
+// The product's Worker, in which the header X-Test-Slices gives one request a slice store that is `full` or `down`, or
+// fills the memory budget until the response begins (`no-memory`).
+import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
+import product from '../../worker/index.ts';
+import { edgeOf } from '../../worker/isolate/compose.ts';
+
+export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from '../../worker/index.ts';
+
+const fetch: typeof product.fetch = async (request, env, context) => {
+  const fault = request.headers.get('x-test-slices');
+  const { SLICE_FOLDER: folder } = env;
+  if (fault === null || folder === undefined) return product.fetch(request, env, context);
+  if (fault === 'no-memory') {
+    const memory = edgeOf(env).budget.open();
+    memory.resize(BUFFER_BYTES_MAX - edgeOf(env).budget.reservedBytes, true);
+    return Promise.resolve(product.fetch(request, env, context)).finally(memory.release);
+  }
+  const failing = {
+    fetch: (url: string, init?: RequestInit) =>
+      fault === 'down' || init?.method === 'PUT' ? Promise.reject(new Error(fault)) : folder.fetch(url, init),
+  };
+  return product.fetch(request, { ...env, SLICE_FOLDER: failing as Fetcher }, context);
+};
+
+export default { ...product, fetch };

@@ -1,0 +1,69 @@
+// An origin for large files: it serves single ranges and conditional requests, and records what it was asked.
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
+import type { AddressInfo } from 'node:net';
+
+/** How the reply to one request differs from the usual one. */
+export interface Deviation {
+  readonly status?: number;
+  readonly headers?: OutgoingHttpHeaders;
+  readonly ignoresRange?: boolean;
+  /** The connection is closed after half of the body. */
+  readonly isCut?: boolean;
+}
+
+export interface OriginFile {
+  readonly path: string;
+  bytes: Buffer;
+  /** A header with the value undefined is not sent. */
+  headers: OutgoingHttpHeaders;
+  readonly requests: { readonly headers: IncomingHttpHeaders; readonly status: number }[];
+  deviate?:
+    | ((headers: IncomingHttpHeaders) => Deviation | undefined | Promise<Deviation | undefined>)
+    | undefined;
+}
+
+export const seededBytes = (seed: string, outputLength: number): Buffer =>
+  createHash('shake128', { outputLength }).update(seed).digest();
+
+export async function startFileOrigin() {
+  const files = new Map<string, OriginFile>();
+  const server = createServer(async ({ url = '', headers: asked }, response) => {
+    const file = files.get(url);
+    if (file === undefined) return void response.writeHead(404).end();
+    const deviation = (await file.deviate?.(asked)) ?? {};
+    const { bytes } = file;
+    const headers = { ...file.headers, ...deviation.headers };
+    const reply = (status: number, body: Buffer = Buffer.alloc(0), more = {}): void => {
+      file.requests.push({ headers: asked, status });
+      const all = Object.entries({ 'content-length': body.length, ...more, ...headers });
+      response.writeHead(status, Object.fromEntries(all.filter(([, value]) => value !== undefined)));
+      if (deviation.isCut) response.write(body.subarray(0, body.length / 2), () => response.destroy());
+      else response.end(body);
+    };
+    if (deviation.status) return reply(deviation.status);
+    if (headers.etag && asked['if-none-match'] === headers.etag) return reply(304);
+    const applies =
+      !deviation.ignoresRange && [undefined, headers.etag].includes(asked['if-range']?.toString());
+    const [, from, to] = (applies && /^bytes=(\d+)-(\d*)$/.exec(asked.range ?? '')) || [];
+    if (from === undefined) return reply(200, bytes);
+    const [first, last] = [Number(from), Math.min(Number(to || Infinity), bytes.length - 1)];
+    reply(206, bytes.subarray(first, last + 1), {
+      'content-range': `bytes ${first}-${last}/${bytes.length}`,
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    /** Adds a cacheable file, in a directory of its own. */
+    add(length: number, given: OutgoingHttpHeaders = {}): OriginFile {
+      const path = `/${files.size}/film`;
+      const headers = { etag: '"1"', 'accept-ranges': 'bytes', 'cache-control': 'max-age=3600', ...given };
+      const file = { path, bytes: seededBytes(path, length), headers, requests: [] };
+      files.set(path, file);
+      return file;
+    },
+    stop: () => server.close().closeAllConnections(),
+  };
+}

@@ -1,0 +1,148 @@
+// Which responses are sliced, which ranges from the origin belong to a head, and who may read a head.
+import { describe, expect, it } from 'vitest';
+import { withFallback } from '../../../../core/cache/fallback.ts';
+import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
+import { decodeStored, encodeStored } from '../../../../core/cache/stored-response.ts';
+import { evaluateHeadResponse } from '../../../../core/cache/storing/head-update.ts';
+import { tagsToOffer } from '../../../../core/cache/storing/offer-variants.ts';
+import {
+  asWhole,
+  type Head,
+  judgeRange,
+  SLICE_BYTES,
+  sliceAt,
+  slicingRefusal,
+} from '../../../../core/cache/storing/slices.ts';
+import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
+import { PASS_THROUGH_MS, UnstableFiles } from '../../../../core/cache/unstable-files.ts';
+import { DEFAULT_CACHE_POLICY as POLICY } from '../../../support/default-cache-policy.ts';
+
+type Headers = Record<string, string | undefined>;
+
+const fieldsOf = (headers: Headers) =>
+  Object.entries(headers).flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]));
+
+function exchange(status: number, response: Headers = {}, request: Headers = {}): Exchange {
+  const usual = { etag: '"a"', 'cache-control': 'max-age=60', 'content-range': 'bytes 0-9/100' };
+  return {
+    request: { method: 'GET', fields: fieldsOf({ range: 'bytes=0-9', ...request }) },
+    response: { status, fields: fieldsOf({ ...usual, ...response }) },
+    keyParts: [],
+    requestedAt: 0,
+    receivedAt: 0,
+  };
+}
+
+const ofFallback = (one: Exchange): Exchange => ({ ...one, keyParts: withFallback([], 'spare') });
+
+const whole = decideStorable(asWhole(exchange(206, { 'content-digest': 'sha-256=:x:' }), 100), POLICY);
+if (whole.type !== 'storable') throw new Error(whole.reason);
+const head: Head = { ...whole.stored, sliced: { generation: 'g', bytes: 100 } };
+const GET = { method: 'GET', fields: [], keyParts: [] };
+
+describe('a head', () => {
+  it('describes the whole file, although a range brought it', () => {
+    expect(head).toMatchObject({ status: 200, part: null });
+    expect(head.fields.filter(([name]) => name.startsWith('content-'))).toEqual([['content-length', '100']]);
+  });
+
+  it('has a format that releases without slices refuse, since they read only 2 and 3', () => {
+    expect(JSON.parse(encodeStored(whole.stored)).format).toBe(2);
+    expect(JSON.parse(encodeStored(head)).format).toBe(4);
+    expect(decodeStored(encodeStored(head))).toEqual(head);
+  });
+
+  it.each([
+    [undefined, 'miss'],
+    [99, 'miss'],
+    [100, 'hit'],
+  ])('for an edge with the limit %s is a %s', (maxSlicedBytes, type) => {
+    expect(decideReuse(GET, [head], 0, { ...POLICY, maxSlicedBytes }).decision.type).toBe(type);
+  });
+
+  it('is not offered for another variant', () => {
+    expect([tagsToOffer(GET, [whole.stored]), tagsToOffer(GET, [head])]).toEqual([['"a"'], []]);
+  });
+
+  it('keeps its slices when the response to a HEAD renews it', () => {
+    const { response, ...times } = exchange(200, { 'content-length': '100', 'content-range': undefined });
+    expect(evaluateHeadResponse(head, 0, { ...times, ...response }, POLICY)).toMatchObject({
+      type: 'renewed',
+      stored: { sliced: head.sliced },
+    });
+  });
+
+  it('names slices that end with the file', () => {
+    const body = { generation: 'g', bytes: SLICE_BYTES + 1 };
+    expect([sliceAt(body, SLICE_BYTES - 1), sliceAt(body, SLICE_BYTES)]).toEqual([
+      { name: 'g/0', first: 0, last: 4_194_303 },
+      { name: 'g/1', first: 4_194_304, last: 4_194_304 },
+    ]);
+  });
+});
+
+describe('a large response', () => {
+  it.each([
+    ['a range', exchange(206), null],
+    ['a 200 that announces ranges', exchange(200, { 'accept-ranges': 'Bytes' }), null],
+    ['a 200 that refuses them', exchange(200, { 'accept-ranges': 'none' }), 'not-sliceable'],
+    ['an error', exchange(404, { 'accept-ranges': 'bytes' }), 'not-sliceable'],
+    ['a range that was not requested', exchange(206, {}, { range: undefined }), 'not-sliceable'],
+    ['a range without the length', exchange(206, { 'content-range': 'bytes 0-9/*' }), 'not-sliceable'],
+    ["a fallback pool's range", ofFallback(exchange(206)), 'not-sliceable'],
+    ['one of several ranges', exchange(206, {}, { range: 'bytes=0-9,50-59' }), 'range'],
+  ])('as %s', (_, one, refusal) => expect(slicingRefusal(one, 100, 100)).toBe(refusal));
+});
+
+describe('the response to a request for a slice', () => {
+  it.each([
+    ['as expected', exchange(206), 'shared'],
+    ['with another ETag', exchange(206, { etag: '"b"' }), 'changed'],
+    ['with a weak ETag', exchange(206, { etag: 'W/"a"' }), 'changed'],
+    ['without an ETag', exchange(206, { etag: undefined }), 'changed'],
+    ['in another encoding', exchange(206, { 'content-encoding': 'gzip' }), 'changed'],
+    ['from another offset', exchange(206, { 'content-range': 'bytes 1-9/100' }), 'changed'],
+    ['with fewer bytes', exchange(206, { 'content-range': 'bytes 0-8/100' }), 'changed'],
+    ['of a longer file', exchange(206, { 'content-range': 'bytes 0-9/101' }), 'changed'],
+    ['with a contradictory length', exchange(206, { 'content-length': '11' }), 'changed'],
+    ['marked private', exchange(206, { 'cache-control': 'private' }), 'changed'],
+    ['with a new Vary', exchange(206, { vary: 'cookie' }), 'changed'],
+    ['for Authorization', exchange(206, {}, { authorization: 'Bearer a' }), 'own'],
+    ['with the whole file', exchange(200), 'changed'],
+    ['416', exchange(416), 'changed'],
+    ['404', exchange(404), 'changed'],
+    ["401 for one client's credentials", exchange(401, {}, { authorization: 'Bearer a' }), 'failed'],
+    ['429', exchange(429), 'failed'],
+    ['503', exchange(503), 'failed'],
+    ['from a fallback pool', ofFallback(exchange(206)), 'failed'],
+  ])('%s', (_, one, verdict) => expect(judgeRange(head, { first: 0, last: 9 }, one, POLICY)).toBe(verdict));
+});
+
+describe('a file whose slices do not fit its head', () => {
+  it('passes through for ten minutes after the second time in a minute', () => {
+    const files = new UnstableFiles();
+    expect([files.recordChange('k', 'a', 0, 10), files.has('k', 10)]).toEqual([false, false]);
+    expect([files.recordChange('k', 'b', 20, 30), files.recordChange('k', 'c', 40, 50)]).toEqual([
+      true,
+      false,
+    ]);
+    expect([files.has('k', 29 + PASS_THROUGH_MS), files.has('k', 30 + PASS_THROUGH_MS)]).toEqual([
+      true,
+      false,
+    ]);
+    expect(files.has('other', 50)).toBe(false);
+  });
+
+  it.each([
+    ['the same head', 'a', 10, 30],
+    ['a head from before the first time', 'b', 9, 30],
+    ['a change a minute later', 'b', 20, 60_010],
+  ])('is still sliced after %s', (_, generation, requestedAt, nowMs) => {
+    const files = new UnstableFiles();
+    files.recordChange('k', 'a', 0, 10);
+    expect([files.recordChange('k', generation, requestedAt, nowMs), files.has('k', nowMs)]).toEqual([
+      false,
+      false,
+    ]);
+  });
+});
