@@ -431,7 +431,7 @@ export const CATALOGUE = {
   },
   'cache-bypassed': {
     severity: 'warning',
-    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`, no store for `slices` or no more `subrequests`',
+    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`, `slice-store` or `subrequest-budget`',
     message: ({ subject }: With<'count'>) =>
       `requests bypassed the cache, because ${plain(subject)} was unavailable`,
     repeats: 'by-type',

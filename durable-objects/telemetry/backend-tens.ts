@@ -40,7 +40,8 @@ function backendIn(ten: BackendTens, item: Pick<BackendTen, 'pool' | 'backend'>)
 }
 
 export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
-  if (item.backend !== '' && item.code !== 'cache-aborted') backendIn(ten, item).failed += item.count;
+  if (item.backend !== '' && item.code !== 'cache-aborted' && item.code !== 'origin-changed')
+    backendIn(ten, item).failed += item.count;
 }
 
 /** Refused and abandoned attempts are not the backend's failures. O(sample). */

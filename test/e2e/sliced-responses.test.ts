@@ -1,14 +1,21 @@
 // Responses above `maxObjectBytes` on a route with `maxSlicedBytes`: what clients get, and what the origin is asked.
+import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { get as httpGet, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SLICE_BYTES as SLICE } from '../../core/cache/storing/slices.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
 import { type Deviation, type OriginFile, seededBytes, startFileOrigin } from '../support/file-origin.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
 const LARGE = 2 * SLICE + 1_000;
+/** More than the buffers of a connection hold. */
+const LARGEST = 4 * SLICE;
 /** One slice. */
 const SMALL = 5_000;
 const HOST = 'sliced.test';
@@ -17,7 +24,7 @@ const BREAKABLE = 'test/support/failing-slices-worker.ts';
 let product: Product;
 let origin: Awaited<ReturnType<typeof startFileOrigin>>;
 
-function configWith(maxSlicedBytes: number) {
+function configWith(maxSlicedBytes: number): ConfigDocument {
   const cache = { enabled: true, maxObjectBytes: 1_000, consistency: 'linearizable' } as const;
   return {
     pools: { files: { backends: [{ id: 'a', url: origin.url }], outlier: { maxEjectedRatio: 0 } } },
@@ -31,7 +38,7 @@ function configWith(maxSlicedBytes: number) {
 
 beforeAll(async () => {
   origin = await startFileOrigin();
-  product = await startProduct({ edges: 2, entry: BREAKABLE, config: configWith(LARGE) });
+  product = await startProduct({ edges: 2, entry: BREAKABLE, config: configWith(LARGEST) });
   const file = origin.add(100);
   for (const edge of [0, 1])
     await waitUntil(async () => (await get(file, {}, { edge })).cache.includes('hit'));
@@ -148,7 +155,7 @@ describe('a large file', () => {
     ['not-sliceable', SMALL, { etag: undefined }],
     ['not-sliceable', SMALL, { etag: 'W/"1"' }],
     ['not-sliceable', SMALL, { 'accept-ranges': undefined }],
-    ['too-large', LARGE + 1, {}],
+    ['too-large', LARGEST + 1, {}],
     ['private', SMALL, { 'cache-control': 'private, max-age=3600' }],
   ])('passes through as %s with %i bytes and %o', async (reason, length, headers) => {
     const file = origin.add(length, headers);
@@ -167,7 +174,7 @@ describe('a large file', () => {
     const file = origin.add(SMALL);
     await fill(file);
     await product.configure(configWith(0));
-    expect(await read(file).finally(() => product.configure(configWith(LARGE)))).toContain(
+    expect(await read(file).finally(() => product.configure(configWith(LARGEST)))).toContain(
       'detail=too-large',
     );
     expect(await read(file)).toContain('; hit');
@@ -337,7 +344,7 @@ describe('the store', () => {
     await read(file, undefined, {}, { 'x-test-slices': 'full' });
     expect(asked(file)).toEqual(['undefined 200', slice(0), `bytes=${SLICE}-${LARGE - 1} 206`]);
     await waitUntil(async () => JSON.stringify(await product.api.status()).includes('store for slices'));
-    expect((await eventsOf('cache-bypassed')).map(({ subject }) => subject)).toContain('slices');
+    expect((await eventsOf('cache-bypassed')).map(({ subject }) => subject)).toContain('slice-store');
   });
 
   it('may be down: the range comes from the origin, and only in the version of the head', async () => {
@@ -351,8 +358,20 @@ describe('the store', () => {
   });
 });
 
-describe("an isolate's limits", () => {
-  it('pass a download through if the memory budget has no room', async () => {
+describe('the memory budget', () => {
+  it('serves more paused clients from slices than it can hold slices', async () => {
+    const file = origin.add(LARGEST);
+    await fill(file);
+    const paused: IncomingMessage[] = [];
+    while (paused.length * SLICE <= BUFFER_BYTES_MAX) {
+      const request = httpGet(product.url + file.path, { headers: { host: HOST }, agent: false });
+      paused.push((await once(request, 'response'))[0]);
+    }
+    for (const response of paused) expect((await buffer(response)).equals(file.bytes)).toBe(true);
+    expect(asked(file)).toEqual([]);
+  });
+
+  it('passes a download through if it has no room', async () => {
     const file = origin.add(SMALL);
     await fill(file);
     expect(await read(file, undefined, {}, { 'x-test-slices': 'no-memory' })).toContain('detail=no-memory');

@@ -1,6 +1,7 @@
 // The product's Worker, in which the header X-Test-Slices gives one request a slice store that is `full` or `down`, or
 // fills the memory budget until the response begins (`no-memory`).
 import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
+import type { SliceStoreEnv } from '../../worker/data-plane/slices/slice-store.ts';
 import product from '../../worker/index.ts';
 import { edgeOf } from '../../worker/isolate/compose.ts';
 
@@ -8,7 +9,7 @@ export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } f
 
 const fetch: typeof product.fetch = async (request, env, context) => {
   const fault = request.headers.get('x-test-slices');
-  const { SLICE_FOLDER: folder } = env;
+  const { SLICE_FOLDER: folder } = env as SliceStoreEnv;
   if (fault === null || folder === undefined) return product.fetch(request, env, context);
   if (fault === 'no-memory') {
     const memory = edgeOf(env).budget.open();
@@ -19,7 +20,8 @@ const fetch: typeof product.fetch = async (request, env, context) => {
     fetch: (url: string, init?: RequestInit) =>
       fault === 'down' || init?.method === 'PUT' ? Promise.reject(new Error(fault)) : folder.fetch(url, init),
   };
-  return product.fetch(request, { ...env, SLICE_FOLDER: failing as Fetcher }, context);
+  const faulty = { ...env, SLICE_FOLDER: failing as Fetcher };
+  return product.fetch(request, faulty, context);
 };
 
 export default { ...product, fetch };

@@ -8,7 +8,7 @@ import { namesDirective } from '../../core/http/caching/cache-control.ts';
 import { type ByteRange, rangeBytes } from '../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
-import type { Download } from './bodies/download.ts';
+import { type Download, WRITE_BYTES_MAX } from './bodies/download.ts';
 import { tryLock } from './cache/shard-lock.ts';
 import { fetchRange, type OriginRange, type RangeFailure, readRange } from './fetch-range.ts';
 import type { RequestContext } from './request/request-context.ts';
@@ -18,7 +18,8 @@ import { type SliceStore, sliceStoreOf } from './slices/slice-store.ts';
 const STORE_TIMEOUT_MS = 10_000;
 /** After this time a request stops waiting for another one's fetch of a slice. */
 const LOCK_WAIT_MS = 20_000;
-/** Other downloads hold a slice only until their clients have taken it, so memory is worth a short wait. */
+/** When memory is short, a download holds a slice for this long. So memory is worth a short wait. */
+const HOLD_MS = 250;
 const MEMORY_WAIT_MS = 1_000;
 const MEMORY_POLL_MS = 20;
 
@@ -28,8 +29,8 @@ export type SliceBypass = 'slices-unavailable' | 'no-memory' | 'too-many-slices'
 interface LoadedSlice {
   readonly type: 'slice';
   readonly bytes: Uint8Array;
-  /** Null if the slice came from the store. Otherwise it resolves when the attempt to store it has ended. */
-  readonly storing: Promise<void> | null;
+  /** Null if the slice came from the store. Otherwise it resolves to whether it has been stored. */
+  readonly storing: Promise<boolean> | null;
 }
 
 export type Opened = LoadedSlice | (OriginRange & { readonly bypass: SliceBypass }) | RangeFailure;
@@ -43,6 +44,7 @@ export class SliceReader {
   #at: number;
   readonly #last: number;
   #bypass: SliceBypass | null = null;
+  #piece: Uint8Array | null = null;
   #subrequests = 0;
   readonly #count = (): void => void this.#subrequests++;
 
@@ -65,7 +67,7 @@ export class SliceReader {
     if (typeof loaded !== 'string') return loaded;
     this.#memory.resize(0);
     if (loaded === 'no-memory') edge.telemetry.recordNoMemory(executionCtx);
-    if (loaded === 'too-many-slices') edge.telemetry.recordSliceBypass('subrequests', executionCtx);
+    if (loaded === 'too-many-slices') edge.telemetry.recordSliceBypass('subrequest-budget', executionCtx);
     const rest = await this.#fetch({ first: this.#at, last: this.#last });
     return rest.type === 'range' ? { ...rest, bypass: loaded } : rest;
   }
@@ -78,17 +80,41 @@ export class SliceReader {
         const { source, done } = next;
         return done(await download.finishFrom(source, this.#last + 1 - this.#at));
       }
-      const slice = sliceAt(this.#head.sliced, this.#at);
-      await download.write(next.bytes.subarray(this.#at - slice.first, this.#last + 1 - slice.first));
-      this.#at = slice.last + 1;
-      const isLast = this.#at > this.#last;
-      if (isLast) await download.close();
-      await next.storing;
-      // A write or a put that has timed out may still use the bytes.
-      if (!download.isBroken && this.#bypass === null) free(next.bytes);
-      if (isLast || download.isBroken) return;
-      this.#memory.resize(0);
+      await this.#sendSlice(next, download);
+      if (this.#at > this.#last || download.isBroken) return;
     }
+  }
+
+  /**
+   * A client at the speed of a video would hold its slice for seconds, and a paused one for longer. So when memory is
+   * short, a stored slice is dropped, and read again when the client goes on. Writes use a copy, which keeps it free.
+   */
+  async #sendSlice({ bytes, storing }: LoadedSlice, download: Download): Promise<void> {
+    const { first, last } = sliceAt(this.#head.sliced, this.#at);
+    const end = Math.min(last, this.#last) + 1;
+    let isStored = storing === null;
+    let isHeld = true;
+    const drop = (): void => {
+      // A put that has timed out may still use the bytes.
+      if (isHeld && this.#bypass === null) free(bytes);
+      isHeld = false;
+      this.#memory.resize(0);
+    };
+    const settled = storing?.then((hasSucceeded) => {
+      isStored = hasSucceeded;
+    });
+    const timer = setInterval(() => isStored && this.#memory.pressure !== 'none' && drop(), HOLD_MS);
+    this.#piece ??= new Uint8Array(Math.min(WRITE_BYTES_MAX, this.#last + 1 - this.#at));
+    while (isHeld && this.#at < end && !download.isBroken) {
+      const piece = this.#piece.subarray(0, end - this.#at);
+      piece.set(bytes.subarray(this.#at - first, this.#at - first + piece.byteLength));
+      this.#at += piece.byteLength;
+      await download.write(piece);
+    }
+    clearInterval(timer);
+    if (this.#at > this.#last) await download.close();
+    await settled;
+    drop();
   }
 
   async #load(slice: Slice): Promise<LoadedSlice | RangeFailure | SliceBypass> {
@@ -123,7 +149,7 @@ export class SliceReader {
 
   /** Calls `release` when the slice is stored, or will not be. */
   async #fill(slice: Slice, release: () => void): Promise<LoadedSlice | RangeFailure | SliceBypass> {
-    let storing: Promise<void> | undefined;
+    let storing: Promise<boolean> | undefined;
     try {
       // The previous holder of the lock may have stored it since the last look.
       const stored = await this.#get(slice);
@@ -134,7 +160,7 @@ export class SliceReader {
       if (!(bytes instanceof Uint8Array)) return bytes;
       this.#record('miss');
       const put = range.isShared ? this.#call((store) => store.put(slice.name, bytes)) : Promise.resolve();
-      storing = put.then(release);
+      storing = put.then(() => range.isShared && this.#bypass === null).finally(release);
       return { type: 'slice', bytes, storing };
     } finally {
       if (storing === undefined) release();
@@ -156,7 +182,7 @@ export class SliceReader {
     const result = this.#store && (await within(use(this.#store), STORE_TIMEOUT_MS).catch(() => null));
     if (this.#store !== undefined && result !== null) return result;
     this.#bypass = 'slices-unavailable';
-    this.#ctx.edge.telemetry.recordSliceBypass('slices', this.#ctx.executionCtx);
+    this.#ctx.edge.telemetry.recordSliceBypass('slice-store', this.#ctx.executionCtx);
     return undefined;
   }
 

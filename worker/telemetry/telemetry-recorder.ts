@@ -211,7 +211,7 @@ export class TelemetryRecorder {
   }
 
   /** Counts a download that went on without slices, for lack of `subject`. */
-  recordSliceBypass(subject: 'slices' | 'subrequests', executionCtx: Background): void {
+  recordSliceBypass(subject: 'slice-store' | 'subrequest-budget', executionCtx: Background): void {
     this.#countIncident('cache-bypassed', subject, executionCtx);
   }
 
