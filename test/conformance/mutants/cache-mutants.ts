@@ -117,7 +117,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = [
   mutant(
     'an old Age survives a 304',
     `${C}storing/revalidation.ts`,
-    'const context = { keyParts, vary, part, identity, isConfirmed: true, requestedAt, receivedAt };',
+    'const context = { keyParts, vary, part, sliced, identity, isConfirmed: true, requestedAt, receivedAt };',
     'const context = { ...stored, identity, isConfirmed: true };',
   ),
   mutant(
