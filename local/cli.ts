@@ -6,8 +6,8 @@ import { programFile } from './support/repository.ts';
 
 const HELP = `Usage: roundel <command>
 
-  start          runs the edge on this machine, with a demo, until Ctrl-C
-  init [folder]  creates a project with your own Worker around the edge
+  start          runs the edge on this machine: for --origin URL, roundel.json, or a demo
+  init [folder]  creates a project, or prints what an existing Worker needs
   hash-password  hashes a password for basic auth
   bench          chooses a load-balancing strategy for your pool, or replays an access log
 

@@ -2,18 +2,19 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { DEV_STATE, DEV_TOKEN } from './admin/dev-server.ts';
 import { repository } from './support/repository.ts';
 
 const given = process.argv.slice(2);
 const args = ['dev', ...given];
-const defaults = { '--ip': '127.0.0.1', '--port': '8787', '--persist-to': '.roundel/dev' };
+const defaults = { '--ip': '127.0.0.1', '--port': '8787', '--persist-to': DEV_STATE };
 for (const [flag, value] of Object.entries(defaults)) {
   // wrangler refuses a flag that comes twice.
   if (!given.some((arg) => arg === flag || arg.startsWith(`${flag}=`))) args.push(flag, value);
 }
 // Secrets of one's own belong into .dev.vars, which git ignores.
 if (!existsSync(join(repository, '.dev.vars'))) {
-  const token = process.env.ROUNDEL_ADMIN_TOKEN || 'dev-token';
+  const token = process.env.ROUNDEL_ADMIN_TOKEN || DEV_TOKEN;
   args.push('--var', `ROUNDEL_ADMIN_TOKEN:${token}`);
   console.error(
     `roundel: the admin token is ${process.env.ROUNDEL_ADMIN_TOKEN ? '$ROUNDEL_ADMIN_TOKEN' : `"${token}"`}`,

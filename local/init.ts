@@ -1,22 +1,36 @@
-// `roundel init`: creates a project that tests and deploys Roundel with its configuration.
+// `roundel init`: creates a project that tests and deploys Roundel with its configuration, or prints what an
+// existing Worker needs.
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
+import { REGIONS, type Region } from '../core/config/schema/regions.ts';
 import { createProject } from './init/create-project.ts';
+import { instructionsFor } from './init/existing-worker.ts';
 import { reportOf } from './init/report.ts';
 import { unsupportedNode } from './init/tools.ts';
+import { type OriginFlags, originsOf, withOriginFlags } from './start/origins-config.ts';
 import { callersFolder, repository } from './support/repository.ts';
 import { sentenceOf } from './support/start-error.ts';
 
-new Command('roundel init')
-  .description('Creates a project: a Worker with Roundel, its configuration, tests and wrangler.toml.')
+withOriginFlags(new Command('roundel init'))
+  .description(
+    'Creates a project: a Worker with Roundel, its configuration, tests and wrangler.toml.\nIn a folder that has a Worker, it changes nothing and prints what to add.',
+  )
   .argument('[folder]', 'created if it does not exist', '.')
-  .action((folder: string) => {
+  .addOption(
+    new Option('--home <region>', 'where Cloudflare stores the data: near your origins').choices(REGIONS),
+  )
+  .action((name: string, flags: OriginFlags & { readonly home?: Region }) => {
     try {
-      const project = createProject(resolve(callersFolder(), folder), {
+      const folder = resolve(callersFolder(), name);
+      const context = {
+        origins: originsOf(flags),
+        home: flags.home,
         packageFolder: repository,
         oldNode: unsupportedNode(process.versions.node, process.env.npm_config_user_agent),
-      });
-      process.stdout.write(reportOf(project, callersFolder()));
+      };
+      process.stdout.write(
+        instructionsFor(folder, context) ?? reportOf(createProject(folder, context), callersFolder()),
+      );
     } catch (error) {
       console.error(`roundel: ${sentenceOf(error)}`);
       process.exitCode = 1;

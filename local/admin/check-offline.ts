@@ -13,6 +13,7 @@ import { contentOf, faultLines, parseFile } from './config.ts';
 import { passWarnings } from './connection.ts';
 import type { FieldErrors } from './failure.ts';
 import { type Output, show } from './inspect.ts';
+import { bundlingProblems, isInBuild, unreachableFromCloudflare } from './project-checks.ts';
 
 interface Checked {
   readonly errors: FieldErrors;
@@ -22,7 +23,7 @@ interface Checked {
 
 /** Whether the file is valid. */
 export function checkOffline(output: Output, file: string): boolean {
-  const { errors, warnings, notChecked = [] } = check(contentOf(file));
+  const { errors, warnings, notChecked = [] } = check(file);
   const valid = errors.length === 0;
   const result = { valid, errors, warnings, offline: true, notChecked };
   passWarnings(result, output.warn);
@@ -34,7 +35,8 @@ export function checkOffline(output: Output, file: string): boolean {
   return valid;
 }
 
-function check(bytes: Uint8Array): Checked {
+function check(file: string): Checked {
+  const bytes = contentOf(file);
   const read = parseFile(bytes);
   if (read.errors.length > 0) return { errors: read.errors };
   const saved = asSavedVersion(read.value);
@@ -45,12 +47,19 @@ function check(bytes: Uint8Array): Checked {
   if (!parsed.ok) return { errors: parsed.errors };
   const errors = sizeErrors(document);
   if (errors.length > 0) return { errors };
+  const unbundled = bundlingProblems(file, bytes);
+  // The build would fail in its next step. Elsewhere the file may well be meant for `roundel start` alone.
+  if (unbundled.length > 0 && isInBuild(process.env)) return { errors: unbundled };
 
   const backends = Object.values(parsed.config.pools).flatMap((pool) => pool.backends);
   const bindings = [...new Set(backends.flatMap(({ binding }) => binding ?? []))];
   // Offline it is unknown whether the bindings exist, so assume that they do.
   const env = Object.fromEntries([...bindings, 'ROUNDEL_SLICES'].map((name) => [name, { fetch() {} }]));
-  const warnings = warningsAbout(parsed, env);
+  const warnings = [
+    ...warningsAbout(parsed, env),
+    ...unbundled,
+    ...unreachableFromCloudflare(parsed.config, process.env),
+  ];
   const secrets = secretNamesOf(parsed.config);
   const notChecked = [
     'the differences from the configuration in use',

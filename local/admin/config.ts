@@ -15,6 +15,7 @@ import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 import { type Output, show } from './inspect.ts';
+import { bundlingProblems } from './project-checks.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 /**
@@ -33,6 +34,8 @@ export async function tryConfig(
     if (errors.length === 0) throwRefusal(error, `Cannot use ${plain(file)}`, output);
     return { valid: false, errors: [...errors], diff: [], preview: { pools: {} } };
   });
+  if (trial.valid)
+    for (const { path, message } of bundlingProblems(file, content)) output.warn(path, message);
   show(output, trial, () => trialText(trial, file, withDiff));
   return trial.valid;
 }

@@ -1,12 +1,15 @@
 // Connects the CLI to the admin API of a running Roundel (an "edge"). It takes the URL and the token from flags, the
-// environment or a local state directory, checks the URL before it sends the token, and turns failed calls into
-// messages for the user.
-import { readFileSync } from 'node:fs';
+// environment, a local state directory or .dev.vars, checks the URL before it sends the token, and turns failed calls
+// into messages for the user.
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { plain } from '../../core/text/plain-text.ts';
 import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../worker/api/client.ts';
+import { ADDRESS_FILE } from '../support/address-file.ts';
+import { isLoopbackUrl } from '../support/local-address.ts';
 import { callersFolder, isPackage, repository } from '../support/repository.ts';
 import { sentenceOf } from '../support/start-error.ts';
+import { devServerOf } from './dev-server.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 
 export interface ConnectionFlags {
@@ -26,22 +29,49 @@ export type Warn = (path: string, message: string) => void;
 /** The default timeout of a call. It is long enough for a purge. */
 const TIMEOUT_MS = 30_000;
 
-/** The file in a state directory that holds the URL of its edge. */
-export const ADDRESS_FILE = 'control-url';
-
 /** Whether the user has specified an edge. */
 export const isEdgeSpecified = ({ url, state }: ConnectionFlags, env: NodeJS.ProcessEnv): boolean =>
   Boolean(url ?? env.ROUNDEL_URL) || state !== undefined;
 
-/** Throws a Failure that says what is missing. A token from a state directory goes only to that directory's edge. */
-export function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS.ProcessEnv): Connection {
+/**
+ * Throws a Failure that says what is missing. In a project, the local edge is that of `roundel start` or of `wrangler dev`.
+ * Both use the same port by default, so only the token tells them apart.
+ */
+export async function findConnection(flags: ConnectionFlags, env: NodeJS.ProcessEnv): Promise<Connection> {
+  const dev = flags.state === undefined ? devServerOf(callersFolder(), env) : null;
+  if (dev === null) return connectionOf(flags, env);
+  const secret = flags.token ?? env.ROUNDEL_TOKEN;
+  const url = flags.url ?? env.ROUNDEL_URL;
+  if (url)
+    return connectionOf(!secret && isLoopbackUrl(controlOf(url)) ? { url, token: dev.token } : flags, env);
+  const mayRun = ['running.json', ADDRESS_FILE].every((name) => existsSync(join(stateFolderOf(), name)));
+  if (mayRun && (await isAccepted(() => connectionOf(flags, env)))) return connectionOf(flags, env);
+  const toDev = () => ({ control: dev.control, token: validateToken(secret || dev.token) });
+  return (await isAccepted(toDev)) ? toDev() : connectionOf(flags, env);
+}
+
+/** Whether an edge responds there and knows the token, even if that has few rights. */
+async function isAccepted(connection: () => Connection): Promise<boolean> {
+  try {
+    await (await connect(connection(), () => {})).history();
+    return true;
+  } catch (error) {
+    return error instanceof ApiError && error.problem !== null && error.status !== 401;
+  }
+}
+
+const stateFolderOf = (state?: string): string =>
+  resolve(callersFolder(), state ?? join(isPackage ? '.' : repository, '.roundel/state'));
+
+/** A token from a state directory goes only to the address of that directory's edge. */
+function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS.ProcessEnv): Connection {
   const given = url ?? (state === undefined ? env.ROUNDEL_URL : undefined);
   const secret = token ?? env.ROUNDEL_TOKEN;
   if (given !== undefined && given !== '') {
     if (secret) return { control: controlOf(given), token: validateToken(secret) };
     throw new Failure('usage', `No token for ${plain(given)}: give --token, or set ROUNDEL_TOKEN`);
   }
-  const folder = resolve(callersFolder(), state ?? join(isPackage ? '.' : repository, '.roundel/state'));
+  const folder = stateFolderOf(state);
   const control = textOf(join(folder, ADDRESS_FILE));
   if (control === null) {
     throw new Failure(

@@ -5,7 +5,7 @@ import type { ApiClient } from '../../worker/api/client.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type ConnectionFlags, connect, connectionOf, isEdgeSpecified, toFailure } from './connection.ts';
+import { type ConnectionFlags, connect, findConnection, isEdgeSpecified, toFailure } from './connection.ts';
 import { Failure } from './failure.ts';
 import type { Output } from './inspect.ts';
 
@@ -45,7 +45,7 @@ export function command<Given = object>(
     const warnings = new Set<string>();
     const output = outputFor(given, warnings);
     const online = async () => {
-      const connection = connectionOf(given, process.env);
+      const connection = await findConnection(given, process.env);
       try {
         return await action(await connect(connection, output.warn), output, given, cmd.args);
       } catch (error) {

@@ -11,6 +11,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { Region } from '../../core/config/schema/regions.ts';
+import { type Origins, originsConfig } from '../start/origins-config.ts';
 import { type Manifest, manifestIn, specIn } from './manifest.ts';
 import { ownDependency, repack } from './own-dependency.ts';
 import { OWN_NODE, TOOLS } from './tools.ts';
@@ -20,9 +22,12 @@ export interface InitContext {
   readonly packageFolder: string;
   /** The machine's Node, if the tools do not run on it. */
   readonly oldNode: string | null;
+  readonly origins?: Origins | null;
+  readonly home?: Region | undefined;
 }
 
 export interface Project {
+  readonly home: Region | undefined;
   readonly folder: string;
   readonly oldNode: string | null;
   readonly dependency: string;
@@ -42,7 +47,7 @@ export interface Missing {
   readonly allowScripts: readonly string[];
 }
 
-const EXAMPLE = 'docs/examples/own-worker';
+export const EXAMPLE = 'docs/examples/own-worker';
 /** A folder with one of these has a Worker already. */
 const WORKER_FILES = ['tsconfig.json', 'worker.ts', 'wrangler.toml', 'wrangler.json', 'wrangler.jsonc'];
 /** All that `npm install` writes in an empty folder. */
@@ -51,27 +56,28 @@ const NAME_MAX = 63;
 const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
 
 const SCRIPTS = {
-  start: 'roundel start --no-mocks --config roundel.json',
+  start: 'roundel start',
   dev: 'wrangler dev',
   test: 'vitest run',
   types: 'tsc',
   deploy: 'wrangler deploy',
 };
 
-export function createProject(folder: string, { packageFolder, oldNode }: InitContext): Project {
+export function createProject(folder: string, context: InitContext): Project {
+  const { packageFolder, oldNode, origins, home } = context;
   if (existsSync(folder) && !statSync(folder).isDirectory())
     throw new Error(
       `Cannot create a project in ${folder}: it is a file; name a folder: roundel init my-edge`,
     );
   const exists = (name: string) => existsSync(join(folder, name));
-  const taken = WORKER_FILES.filter(exists);
+  const taken = [...WORKER_FILES, ...(origins ? ['roundel.json'] : [])].filter(exists);
   if (taken.length > 0) {
     throw new Error(
       `Cannot create a project in ${folder}: it has ${taken.join(', ')} already; name another folder: roundel init my-edge`,
     );
   }
   const known = manifestIn(folder);
-  const files = projectFiles(packageFolder, workerName(folder));
+  const files = projectFiles(context, workerName(folder));
   mkdirSync(folder, { recursive: true });
   const spec = specIn(known, 'roundel') ?? ownDependency(packageFolder, folder);
   const dependency = spec ?? `file:${repack(packageFolder, folder)}`;
@@ -91,7 +97,7 @@ export function createProject(folder: string, { packageFolder, oldNode }: InitCo
     .sort();
   const scripted = ['esbuild', ...(oldNode ? ['node'] : []), 'workerd'];
   const lacksRoundel = specIn(known, 'roundel') === undefined;
-  const project = { folder, oldNode, dependency, ignored };
+  const project = { folder, oldNode, home, dependency, ignored };
   if (Object.keys(known ?? {}).some((field) => !WRITTEN_BY_NPM.includes(field))) {
     const missing = {
       dependencies: lacksRoundel ? [`roundel@${dependency}`] : [],
@@ -124,16 +130,30 @@ function completeIgnored(file: string): string[] {
   return lacking;
 }
 
-function projectFiles(packageFolder: string, name: string): Record<string, string> {
+/** The text of roundel.json. */
+export function configText({ packageFolder, origins }: InitContext): string {
+  const template = readFileSync(join(packageFolder, EXAMPLE, 'roundel.json'), 'utf8');
+  if (!origins) return template;
+  return `${JSON.stringify({ ...JSON.parse(template), ...originsConfig(origins, 'site') }, null, 2)}\n`;
+}
+
+function projectFiles(context: InitContext, name: string): Record<string, string> {
+  const { packageFolder, home } = context;
   const read = (...path: string[]) => readFileSync(join(packageFolder, ...path), 'utf8');
   const example = readdirSync(join(packageFolder, EXAMPLE)).map((file) => [
     file,
-    read(EXAMPLE, file).replace('name = "own-worker"', `name = "${name}"`),
+    read(EXAMPLE, file)
+      .replace('name = "own-worker"', `name = "${name}"`)
+      .replace(/^# \[vars\]\n# ROUNDEL_HOME = .*/m, (lines) =>
+        home ? `[vars]\nROUNDEL_HOME = "${home}"` : lines,
+      ),
   ]);
   return {
     ...Object.fromEntries(example),
+    'roundel.json': configText(context),
     '.dev.vars': `ROUNDEL_ADMIN_TOKEN=${randomBytes(24).toString('hex')}\n`,
-    '.dev.vars.example': read('.dev.vars.example'),
+    // The button would store the region as a secret, which conflicts with the variable.
+    '.dev.vars.example': read('.dev.vars.example').replace(/^ROUNDEL_HOME=/m, home ? '# $&' : '$&'),
     // Not a file of the example, because npm does not pack that name.
     '.gitignore': `${IGNORED.join('\n')}\n`,
   };

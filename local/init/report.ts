@@ -9,20 +9,20 @@ const PURPOSES: Readonly<Record<string, string>> = {
   '.dev.vars.example': 'what the Deploy to Cloudflare button asks for',
   'roundel.json': 'the configuration, which ships with the Worker',
   'worker.test.ts': 'tests, with vitest on miniflare',
-  'worker.ts': 'the Worker: Roundel and your own code',
+  'worker.ts': 'the Worker',
 };
 
 /** @param from the folder in which the user types the commands */
 export function reportOf(
-  { folder, oldNode, dependency, created, kept, ignored, missing }: Project,
+  { folder, oldNode, home, dependency, created, kept, ignored, missing }: Project,
   from: string,
 ): string {
   const purposes: typeof PURPOSES = { ...PURPOSES, 'package.json': `depends on roundel: ${dependency}` };
   const relativePath = relative(from, folder);
   const path = relativePath.startsWith('..') || relativePath.startsWith('-') ? folder : relativePath;
-  const [test, dev, deploy] = missing
-    ? ['npx vitest run', 'npx wrangler dev', 'npx wrangler deploy']
-    : ['npm test', 'npm run dev', 'npm run deploy'];
+  const [test, start, deploy] = missing
+    ? ['npx vitest run', 'npx roundel start', 'npx wrangler deploy']
+    : ['npm test', 'npm start', 'npm run deploy'];
   const paragraphs = [
     `Created in ${folder}:`,
     indented(created.map((name) => `${name.padEnd(18)} ${purposes[name] ?? ''}`.trimEnd())),
@@ -36,9 +36,12 @@ export function reportOf(
       ...(relativePath === '' ? [] : [`cd ${shellQuoted(path)}`]),
       ...installSteps(missing),
       test,
-      `${dev}      # http://localhost:8787`,
+      `${start}      # http://127.0.0.1:8787; ${missing ? 'npx wrangler dev' : 'npm run dev'} runs worker.ts instead`,
     ]),
-    'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml, which cannot change later. Then:',
+    home
+      ? `To deploy (needs the Workers Paid plan) with the data in ${home}, which cannot change later:`
+      : 'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml to the region nearest to your\n' +
+        'origins. The default is enam, and it cannot change later. Then:',
     indented([deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
   ];
   return `${paragraphs.filter(Boolean).join('\n\n')}\n`;
@@ -55,4 +58,5 @@ function installSteps(missing: Missing | null): string[] {
   return [...step('npm pkg set --json', allowed), ...(installs.length > 0 ? installs : ['npm install'])];
 }
 
-const indented = (lines: readonly string[]): string => lines.map((line) => `  ${line}`).join('\n');
+export const indented = (lines: readonly string[]): string =>
+  lines.map((line) => `  ${line}`.trimEnd()).join('\n');

@@ -1,8 +1,10 @@
-// The configuration that a self-hosted start applies: the `--config` file or the demo. A marker file in the state
-// directory holds the digest of the last one applied, so that an unchanged file skips the upload.
+// The configuration that a self-hosted start applies: a file, that of `--origin`, or the demo. A marker file in
+// the state directory holds the digest of the last one applied, so that an unchanged one skips the upload.
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
+import { ROUNDEL } from '../support/repository.ts';
+import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { type Control, clientOf } from '../workerd/call-edge.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
@@ -11,14 +13,23 @@ import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { isDemoConfig } from './demo-config.ts';
 import { checkedText, checkedTextLater } from './run-check.ts';
 
+interface FileConfig {
+  readonly type: 'file';
+  readonly path: string;
+  /** Plain JSON, however the file has it. */
+  readonly text: string;
+  /** No flag names the file, so it does not replace a configuration that came from elsewhere. */
+  readonly isFound?: boolean;
+}
+
 export type InitialConfig =
-  /** `text` is plain JSON, however the file has it. */
-  | { readonly type: 'file'; readonly path: string; readonly text: string }
+  | FileConfig
+  | { readonly type: 'origins'; readonly text: string }
   /** Applied only if the state has never been configured, or still has a demo configuration. */
   | { readonly type: 'demo'; readonly text: string };
 
 /** Throws a StartError that names every bad field. `folder` is where a relative path starts. */
-export function readConfigFile(file: string, folder: string): InitialConfig {
+export function readConfigFile(file: string, folder: string): FileConfig {
   const path = resolve(folder, file);
   return { type: 'file', path, text: checkedText(path) };
 }
@@ -32,9 +43,27 @@ const markerFileOf = (stateFolder: string): string => join(stateFolder, 'config-
 
 const markerOf = ({ type, text }: InitialConfig): string => `${type} ${documentDigest(text)}\n`;
 
-function isMarked(config: InitialConfig, stateFolder: string): boolean {
+/** Whether this is the last configuration that a start or a reload has applied. */
+export function isMarked(config: InitialConfig, stateFolder: string): boolean {
   const markerFile = markerFileOf(stateFolder);
   return existsSync(markerFile) && readFileSync(markerFile, 'utf8') === markerOf(config);
+}
+
+const sourceFileOf = (stateFolder: string): string => join(stateFolder, 'config-source');
+
+/** Relative, so that a project can be moved with its state directory. */
+const sourceOf = (config: InitialConfig, stateFolder: string): string =>
+  config.type === 'file' ? `file ${relative(stateFolder, config.path)}` : config.type;
+
+function lastSource(stateFolder: string): string | null {
+  return existsSync(sourceFileOf(stateFolder)) ? readFileSync(sourceFileOf(stateFolder), 'utf8') : null;
+}
+
+/** Call after a start. If the write fails, a found file only needs `--config` once. */
+export async function rememberSource(config: InitialConfig, stateFolder: string): Promise<void> {
+  const source = sourceOf(config, stateFolder);
+  if (isMarked(config, stateFolder) && source !== lastSource(stateFolder))
+    await writeFile(sourceFileOf(stateFolder), source).catch(() => {});
 }
 
 /** Call before a start. Without files of the Directory or of a shard, the stored configuration is gone. */
@@ -82,20 +111,34 @@ export function adoptionOf(
 function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: string) => void): Upload {
   const markerFile = markerFileOf(stateFolder);
   return async (control) => {
-    if (config.type === 'file' || (await mayShowDemo(control))) {
-      // If the response is lost, the old marker would name a file that is not the last one given.
-      rmSync(markerFile, { force: true });
-      await adoptConfig(
-        control,
-        config.text,
-        config.type === 'file' ? config.path : 'the demo configuration',
-        notify,
+    const source = lastSource(stateFolder);
+    const isUsualFile =
+      config.type === 'file' && (!config.isFound || source === sourceOf(config, stateFolder));
+    const other = isUsualFile ? null : await ownVersion(control, config);
+    if (other !== null && config.type === 'demo') return;
+    if (other !== null && config.type === 'file' && source !== 'origins') {
+      notify(
+        `ignoring ${config.path}: the state directory has a configuration from elsewhere (version ${other}); ` +
+          'to replace that, start once with --config roundel.json',
       );
-      // Without the marker, the next start only repeats this step.
-      await writeFile(markerFile, markerOf(config)).catch(() => {});
+      return;
     }
+    // If the response is lost, the old marker would name a file that is not the last one given.
+    rmSync(markerFile, { force: true });
+    const what = config.type === 'file' ? config.path : NAMES[config.type];
+    await adoptConfig(control, config.text, what, notify);
+    if (other !== null) {
+      notify(
+        `${what} replaces version ${other} in the state directory; to return to it, run ` +
+          `${ROUNDEL} config rollback ${other} --state ${shellQuoted(stateFolder)}`,
+      );
+    }
+    // Without the marker, the next start only repeats this step.
+    await writeFile(markerFile, markerOf(config)).catch(() => {});
   };
 }
+
+const NAMES = { demo: 'the demo configuration', origins: 'the configuration of --origin' };
 
 const currentConfig = (control: Control) =>
   clientOf(control)
@@ -104,8 +147,14 @@ const currentConfig = (control: Control) =>
       throw new StartError(`Cannot read the current configuration: ${sentenceOf(error)}`);
     });
 
-async function mayShowDemo(control: Control): Promise<boolean> {
+/** The current version, if the user would miss it: null if it is the empty first one, the demo, or `wanted`. */
+async function ownVersion(control: Control, wanted: InitialConfig): Promise<number | null> {
   const { version, config } = await currentConfig(control);
   const isEmpty = JSON.stringify(config) === JSON.stringify({ pools: {}, routes: [] });
-  return (version === 1 && isEmpty) || isDemoConfig(config);
+  return (version === 1 && isEmpty) || isDemoConfig(config) || isSameConfig(config, wanted) ? null : version;
+}
+
+export function isSameConfig(document: object, { text }: InitialConfig): boolean {
+  const digestOf = (value: object) => documentDigest(JSON.stringify({ ...value, $schema: undefined }));
+  return digestOf(document) === digestOf(JSON.parse(text));
 }

@@ -1,5 +1,5 @@
 // The main program of `roundel start` (self-hosting). It runs the Worker on plain workerd over a state directory, with
-// mock origins and a demo configuration unless they are disabled. It then supervises the processes, and reloads or
+// the user's configuration, or else a demo with mock origins. It then supervises the processes, and reloads or
 // drains and stops on signals.
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -7,13 +7,13 @@ import module from 'node:module';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
-import { ADDRESS_FILE } from '../admin/connection.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
 import { measureForShards, serveDiskSpace } from '../supervision/disk-service.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
 import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
+import { ADDRESS_FILE } from '../support/address-file.ts';
 import { callersFolder, isPackage, ROUNDEL, repository } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
@@ -24,21 +24,26 @@ import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-
 import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
 import { openAccessLog } from './access-log.ts';
+import { chooseConfig } from './choose-config.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
 import { EventPrinter } from './event-printer.ts';
 import {
   dropMarkerIfStateMayBeEmpty,
   type InitialConfig,
-  readConfigFile,
+  isMarked,
+  isSameConfig,
+  rememberSource,
   uploadsAtStart,
 } from './initial-config.ts';
+import { mockPorts, mocksOnDemand } from './mocks-on-demand.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { hasConcurrencyLimit, processesToRun, setsConcurrencyLimit } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
-import { readDevVars, secretsOf } from './secrets.ts';
+import { readDevVars, secretsOf, settingsIn } from './secrets.ts';
 import { handleSignals } from './signals.ts';
 import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
+import { cacheAdvice, tryOrigins } from './try-origins.ts';
 import { welcome } from './welcome.ts';
 
 const log = (line: string) => console.error(line);
@@ -83,8 +88,10 @@ async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
 }
 
 async function start(options: StartOptions): Promise<void> {
-  const settings = workerSettings(process.env);
   const folder = callersFolder();
+  const devVars = readDevVars(folder, notify);
+  const { taken, ignored } = settingsIn(devVars, process.env);
+  const settings = workerSettings({ ...process.env, ...taken });
   let connectEvents: (events: EventPoster) => void = () => {};
   const laterEvents = new Promise<EventPoster>((resolve) => {
     connectEvents = resolve;
@@ -99,7 +106,8 @@ async function start(options: StartOptions): Promise<void> {
         });
   undo.push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
   reopenLog = async () => accessLog?.reopen();
-  const file = options.config === null ? null : readConfigFile(options.config, folder);
+  const given = chooseConfig(options, folder);
+  const hasMocks = options.mocks && (given === null || options.isMockPortGiven);
   const usualState = join(isPackage ? folder : repository, '.roundel/state');
   const state = await openStateFolder(
     options.state === null ? usualState : resolve(folder, options.state),
@@ -111,12 +119,7 @@ async function start(options: StartOptions): Promise<void> {
     ...(options.redisPort === null
       ? []
       : [{ host: options.host, port: options.redisPort, what: 'Redis clients', flag: '--redis-port' }]),
-    ...(options.mocks ? DEMO_ORIGINS : []).map((name, i) => ({
-      host: '127.0.0.1',
-      port: options.mockPort === 0 ? 0 : options.mockPort + i,
-      what: `mock origin ${name}`,
-      flag: '--mock-port',
-    })),
+    ...(hasMocks ? mockPorts(options.mockPort) : []),
   ]);
   checkDescriptorLimit(notify);
   // Early, since the first workerd waits for it.
@@ -128,8 +131,7 @@ async function start(options: StartOptions): Promise<void> {
   const disk = await serveDiskSpace(() => measureForShards(state, sliceBytes()));
   undo.push(disk.close);
 
-  let config: InitialConfig | null = file;
-  if (options.mocks) {
+  const runMocks = async () => {
     const mocks = await startMocks({
       names: DEMO_ORIGINS,
       firstPort: options.mockPort,
@@ -139,8 +141,17 @@ async function start(options: StartOptions): Promise<void> {
       },
     });
     undo.push(mocks.stop);
-    config ??= { type: 'demo', text: JSON.stringify(demoConfig(mocks.urls)) };
+    return mocks.urls;
+  };
+  let config: InitialConfig | null = given;
+  if (hasMocks) {
+    const urls = await runMocks();
+    config ??= { type: 'demo', text: JSON.stringify(demoConfig(urls)) };
   }
+  const offerMocks = options.mocks && !hasMocks ? mocksOnDemand(options.mockPort, runMocks, notify) : null;
+  if (given !== null && options.config !== null) await offerMocks?.(JSON.parse(given.text));
+  if (ignored.length > 0)
+    notify(`${ignored.join(', ')} in .dev.vars: only for wrangler dev; this server reads the environment`);
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
   const processes = await processesToRun(options.processes, notify);
   dropMarkerIfStateMayBeEmpty(state);
@@ -149,7 +160,7 @@ async function start(options: StartOptions): Promise<void> {
     state,
     host: options.host,
     variables: {
-      ...secretsOf(process.env, readDevVars(folder, notify)),
+      ...secretsOf(process.env, devVars),
       ...settings,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
@@ -170,7 +181,7 @@ async function start(options: StartOptions): Promise<void> {
     serveEdge({ ...serving, roles: rolesOf(isLimited ? 1 : processes), prepare });
   const mayLimit = options.processes === null && processes > 1;
   // The file is usually what the edge serves, so that the processes need not be started a second time.
-  const expectsLimit = mayLimit && file !== null && setsConcurrencyLimit(JSON.parse(file.text));
+  const expectsLimit = mayLimit && given !== null && setsConcurrencyLimit(JSON.parse(given.text));
   let edge = await serve(expectsLimit, uploads.before);
   const isOutdated = await uploads.after?.(edge.control).catch(async (error: unknown) => {
     await edge.workerd.stop();
@@ -202,18 +213,33 @@ async function start(options: StartOptions): Promise<void> {
   // Not through the shared port, where a hung process may get the call.
   const socketPath = edge.processes[0]?.ownSocket;
   const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
+  if (config !== null) await rememberSource(config, state.path);
+  const file = given?.type === 'file' && (!given.isFound || isMarked(given, state.path)) ? given : null;
+  const current = await configInUse(edge);
+  const isDemo = current !== null && isDemoConfig(current);
+  // The API may have pointed the configuration at the mocks. A project's file and `--origin` mean the user's own servers.
+  const mayNeedMocks = given?.type === 'file' && !file?.isFound;
+  if (mayNeedMocks) await offerMocks?.(current);
   reload = async () => {
-    if (file?.type === 'file')
-      await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
-    else notify('no configuration to reload: started without --config');
+    if (file === null) return notify('no configuration to reload: started without --config');
+    await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
+    if (mayNeedMocks) await offerMocks?.(await configInUse({ control }));
   };
-  if (!options.mocks && !file && (await servesDemo(edge))) {
+  const flags = options.state === null ? '' : ` --state ${shellQuoted(options.state)}`;
+  const isChanged = given?.type === 'origins' && current !== null && !isSameConfig(current, given);
+  if (isChanged) {
+    notify(
+      'the configuration was changed after the first start with these origins, and stays so: ' +
+        `${ROUNDEL} config history${flags} lists the versions to roll back to`,
+    );
+  }
+  if (!options.mocks && given === null && isDemo) {
     notify(
       'this state directory has the demo configuration, but --no-mocks disables its four origins: ' +
         'every request will fail; pass your own with --config, or start without --no-mocks',
     );
   }
-  if (backups && (await lacksBackup(edge))) {
+  if (backups && current !== null && current.backup === undefined) {
     notify(
       '--backups stays empty until the configuration enables backups: add "backup": {"everyHours": 24, "keep": 7}',
     );
@@ -224,12 +250,27 @@ async function start(options: StartOptions): Promise<void> {
     log: (line) => {
       if (!ending) log(line);
     },
-    hint: `roundel: for details and next steps, run ${ROUNDEL} status${options.state === null ? '' : ` --state ${shellQuoted(options.state)}`}`,
+    hint: `roundel: for details and next steps, run ${ROUNDEL} status${flags}`,
   }).start();
   const url = publicUrl(edge, options.host);
   // The CLI finds the local server by this file.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
-  const greeting = welcome({ edge, url, adminToken, settings, mocks: options.mocks, file });
+  const origins =
+    options.origins === null || isChanged
+      ? null
+      : {
+          urls: options.origins.urls,
+          advice: cacheAdvice(await tryOrigins(url, control), Boolean(options.origins.ttlSeconds), flags),
+        };
+  const greeting = welcome({
+    edge,
+    url,
+    adminToken,
+    settings,
+    isDemo: isDemo && hasMocks,
+    file: file?.path ?? null,
+    origins,
+  });
   // If the access log goes to stdout, nothing else may.
   if (options.accessLog === '-') log(greeting);
   else console.log(greeting);
@@ -240,21 +281,13 @@ async function start(options: StartOptions): Promise<void> {
 const publicUrl = (edge: ServedEdge, host: string) =>
   host === 'localhost' ? `http://${bracketed(host)}:${edge.ports[0]}` : (edge.urls[0] ?? '');
 
-async function servesDemo({ control }: ServedEdge): Promise<boolean> {
-  return clientOf(control)
-    .config()
-    .then(
-      ({ config }) => isDemoConfig(config),
-      () => false,
-    );
-}
-
-const lacksBackup = ({ control }: ServedEdge): Promise<boolean> =>
+/** Null if it cannot be read. */
+const configInUse = ({ control }: Pick<ServedEdge, 'control'>) =>
   clientOf(control)
     .config()
     .then(
-      ({ config }) => config.backup === undefined,
-      () => false,
+      ({ config }) => config,
+      () => null,
     );
 
 async function main(): Promise<void> {

@@ -27,6 +27,21 @@ export function secretsOf(environment: Variables, file: Variables): Record<strin
   );
 }
 
+/**
+ * Splits the `ROUNDEL_` variables of .dev.vars that the environment lacks. Signing secrets apply. Tokens and other settings
+ * do not, because a value that was chosen for development must not open or move the admin API of a server.
+ */
+export function settingsIn(file: Variables, environment: Variables) {
+  const own = Object.entries(file).filter(
+    ([name, value]) => name.startsWith('ROUNDEL_') && value && !environment[name],
+  );
+  const isTaken = (name: string) => name.endsWith('_SECRET');
+  return {
+    taken: Object.fromEntries(own.filter(([name]) => isTaken(name))),
+    ignored: own.map(([name]) => name).filter((name) => !isTaken(name)),
+  };
+}
+
 /** Nothing if there is no such file. One that cannot be read does not prevent a start that may need none of it. */
 export function readDevVars(folder: string, notify: (line: string) => void): Record<string, string> {
   try {

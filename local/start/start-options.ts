@@ -3,10 +3,12 @@ import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { isPackage } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 import { versionOfPackage } from '../support/version-of-package.ts';
+import { type Origins, originsOf, withOriginFlags } from './origins-config.ts';
 
 export interface StartOptions {
   readonly port: number;
   readonly host: string;
+  readonly origins: Origins | null;
   /** As given: relative to the caller's folder. */
   readonly config: string | null;
   readonly state: string | null;
@@ -18,6 +20,8 @@ export interface StartOptions {
   readonly drainSeconds: number;
   readonly mocks: boolean;
   readonly mockPort: number;
+  /** `--mock-port` asks for the mocks, whatever the configuration is. */
+  readonly isMockPortGiven: boolean;
 }
 
 const COMMAND = isPackage ? 'roundel start' : 'npm start --';
@@ -46,14 +50,14 @@ function notEmpty(text: string): string {
 /** `help` is the text to print for `--help` or `--version`. Throws a StartError for anything that it does not know. */
 export function parseStartOptions(args: readonly string[]): StartOptions | { readonly help: string } {
   let helpText = '';
-  const command = new Command(COMMAND)
+  const command = withOriginFlags(new Command(COMMAND))
     .description('Runs the edge on this machine, on workerd, until Ctrl-C.')
     .usage('[options]')
     .option('--port <n>', 'HTTP port, 0 = any free port', integerUpTo(PORT_MAX), 8787)
     .option('--host <address>', 'address to listen on', notEmpty, '127.0.0.1')
     .option(
       '--config <file>',
-      'configuration file; applied as a new version if it changed since it was last loaded',
+      'configuration file, applied if it changed since it was last loaded (default: roundel.json, else a demo)',
       notEmpty,
     )
     .option(
@@ -93,7 +97,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     .version(versionOfPackage(), '--version', 'print the version')
     .addHelpText(
       'after',
-      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads --config and reopens the access log.\n\n' +
+      '\nSIGTERM, SIGINT and SIGHUP drain and stop. SIGUSR2 reloads the file and reopens the access log.\n\n' +
         'ROUNDEL_ADMIN_TOKEN sets the admin token; without it one is generated and kept in the state ' +
         'directory.\nROUNDEL_AFFINITY_SECRET signs sticky session cookies; keep it the same across restarts.\n' +
         'ROUNDEL_REGION (weur, EU, …) sets the location of this edge, for pools with preferRegion.',
@@ -120,7 +124,26 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     backups = null,
     redisPort = null,
     processes = null,
+    origin,
+    hostHeader,
+    ttl,
     ...rest
   } = command.opts();
-  return { config, state, accessLog, backups, redisPort, processes, ...rest } as StartOptions;
+  const origins = originsOf({ origin, hostHeader, ttl });
+  if (origins !== null && config !== null)
+    throw new StartError(
+      `Cannot use both --origin and --config: add the origins to ${config}, or start without it`,
+    );
+  const isMockPortGiven = command.getOptionValueSource('mockPort') === 'cli';
+  return {
+    origins,
+    config,
+    state,
+    accessLog,
+    backups,
+    redisPort,
+    processes,
+    isMockPortGiven,
+    ...rest,
+  } as StartOptions;
 }

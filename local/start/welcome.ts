@@ -7,18 +7,20 @@ export interface WelcomeInput {
   readonly adminToken: string;
   /** From the environment. Their values are never printed: the output of a service ends up in logs. */
   readonly settings: Readonly<Record<string, string>>;
-  readonly mocks: boolean;
-  readonly file: { readonly type: string } | null;
+  readonly isDemo: boolean;
+  /** The path of the configuration file in use. */
+  readonly file: string | null;
+  /** The URLs of `--origin`, and what to know about caching them. */
+  readonly origins: { readonly urls: readonly string[]; readonly advice: readonly string[] } | null;
 }
 
-export function welcome({ edge, url, adminToken, settings, mocks, file }: WelcomeInput): string {
+export function welcome({ edge, url, adminToken, settings, isDemo, file, origins }: WelcomeInput): string {
   const control = `${url}${edge.prefix}`;
   const variable = ['ROUNDEL_ADMIN_TOKEN', ...Object.keys(settings)].find(
     (name) => settings[name] === adminToken,
   );
   const token = variable === undefined ? adminToken : `$${variable}`;
   const bearer = `-H "Authorization: Bearer ${token}"`;
-  const isDemo = mocks && !file;
   const tries = isDemo
     ? [
         `curl -i ${url}/hello                # four backends share the requests: see Roundel-Backend`,
@@ -35,9 +37,12 @@ export function welcome({ edge, url, adminToken, settings, mocks, file }: Welcom
     ...(edge.redisPort === null
       ? []
       : [`  Redis clients  redis-cli -p ${edge.redisPort} --user NAMESPACE --pass ${token}`]),
+    ...(file === null ? [] : [`  configuration  ${file}`]),
+    ...(origins?.urls ?? []).map((origin) => `  origin         ${origin}`),
     '',
     ...tries.map((line) => `  ${line}`),
     '',
+    ...(origins === null ? [] : [...origins.advice.map((line) => `  ${line}`), '']),
     '  Ctrl-C stops everything.',
     '',
   ].join('\n');

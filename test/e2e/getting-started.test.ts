@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
+import { expectBalancedAndCached, twoOrigins } from '../support/two-origins.ts';
+import { waitUntil } from '../support/wait-until.ts';
 import { follow } from '../tutorial/follow.ts';
 import { Reader } from '../tutorial/reader.ts';
 import { writeSources } from '../tutorial/sources.ts';
@@ -48,6 +50,24 @@ for (const [, source, command = ''] of SOURCES) {
   it(`works from ${source}`, { tags: 'registry', timeout: INSTALL_MS }, () =>
     followAsNewUser([script('Install', command), ...STEPS]),
   );
+}
+
+for (const [, source, command = ''] of SOURCES) {
+  it(`serves a hit from two origins after two commands, from ${source}`, {
+    tags: 'registry',
+    timeout: INSTALL_MS,
+  }, async () => {
+    const reader = new Reader();
+    onTestFinished(() => reader.leave());
+    await reader.prepare(files, []);
+    await follow(reader, [script('Install', command), script('Install', 'npm install "$PACKAGE"')]);
+    // In the machine's network, where the origins are.
+    const start = reader.type(`npx roundel start --port 0 ${(await twoOrigins()).join(' ')}`, true);
+    await waitUntil(() => start.output().includes('Ctrl-C') || start.status() !== undefined);
+    expect(start.status(), start.output()).toBeUndefined();
+    await expectBalancedAndCached(/edge +(\S+)/.exec(start.output())?.[1] ?? '');
+    await start.interrupt();
+  });
 }
 
 it("works offline, without the project's tools", { tags: 'slow' }, async () => {

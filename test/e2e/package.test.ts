@@ -3,6 +3,7 @@
 // @module-tag slow
 import { execFile } from 'node:child_process';
 import {
+  appendFileSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -10,21 +11,25 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { publint } from 'publint';
+import { stringify } from 'smol-toml';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { unstable_readConfig } from 'wrangler';
 import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { repository } from '../../local/support/repository.ts';
 import { commitRelease } from '../../tools/package/commit-release.ts';
+import { applyInstructions } from '../support/apply-instructions.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../support/on-miniflare.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, startService } from '../support/service.ts';
-import { endAllStarts, runStart } from '../support/start-command.ts';
+import { endAllStarts, freePort, runStart } from '../support/start-command.ts';
+import { expectBalancedAndCached, twoOrigins } from '../support/two-origins.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 /** Uncompressed, on every plan: https://developers.cloudflare.com/workers/platform/limits/#worker-size */
@@ -239,6 +244,89 @@ describe('the roundel command', LONG_TIMEOUT, () => {
   });
 });
 
+/** An empty folder in which the package and the tools are installed. */
+function folderWithPackage(name: string): string {
+  const folder = join(root, name);
+  mkdirSync(folder);
+  symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'));
+  return folder;
+}
+
+/** Resolves with its URL once it is ready. */
+async function wranglerDev(folder: string, port: number): Promise<string> {
+  const command = [process.execPath, join(repository, 'node_modules/wrangler/bin/wrangler.js'), 'dev'];
+  const dev = runStart({ command, args: ['--inspector-port', String(await freePort())], folder, env });
+  await waitUntil(() => dev.stdout().includes('Ready on') || dev.child.exitCode !== null);
+  expect(dev.child.exitCode, dev.stderr()).toBeNull();
+  const url = `http://localhost:${port}`;
+  await waitUntil(async () => (await fetch(`${url}/_roundel/ready`)).status === 200);
+  return url;
+}
+
+describe("a user's two origins", LONG_TIMEOUT, () => {
+  it('are served by "roundel start --origin"', async () => {
+    const args = ['--port', '0', ...(await twoOrigins())];
+    const start = runStart({ command: [ROUNDEL, 'start'], args, folder: folderWithPackage('quick'), env });
+    await expectBalancedAndCached((await start.ready()).url);
+  });
+
+  it('are served by a new project, whose CLI finds the server that runs', async () => {
+    const folder = folderWithPackage('new');
+    const begun = await run(folder, ROUNDEL, 'init', '--home', 'weur', ...(await twoOrigins()));
+    expect(begun.status, begun.output).toBe(0);
+    const createdBy = async () => {
+      const { stdout } = await run(folder, ROUNDEL, 'config', 'get', '--with-version', '--json');
+      return JSON.parse(stdout).createdBy;
+    };
+    const port = await freePort();
+    appendFileSync(join(folder, 'wrangler.toml'), `\n[dev]\nport = ${port}\n`);
+    const dryRun = await runOwn(folder, 'wrangler/bin/wrangler.js', 'deploy', '--dry-run');
+    expect([dryRun.status, dryRun.output]).toEqual([0, expect.stringContaining('pools.web.backends[1].url')]);
+
+    const start = runStart({ command: ['npm', 'start', '--'], args: ['--port', String(port)], folder, env });
+    await expectBalancedAndCached((await start.ready()).url);
+    expect(await createdBy()).toBe('file');
+    // This leaves the state directory as if its server were running.
+    start.signalGroup('SIGKILL');
+    await waitUntil(() => isRefused(port));
+    const url = await wranglerDev(folder, port);
+    await expectBalancedAndCached(url);
+    expect(await createdBy()).toBe('deployment');
+    expect((await run(folder, ROUNDEL, 'config', 'get', '--url', url)).status).toBe(0);
+  });
+
+  it.each(['wrangler.toml', 'wrangler.jsonc'])(
+    'are served by an existing Worker with %s, as "init" says',
+    async (name) => {
+      const folder = folderWithPackage(name.replace('.', '-'));
+      const port = await freePort();
+      const fields = {
+        name: 'shop',
+        main: 'src/index.ts',
+        compatibility_date: '2025-01-01',
+        compatibility_flags: ['nodejs_compat'],
+        dev: { port },
+        durable_objects: { bindings: [{ name: 'PEOPLE', class_name: 'Directory' }] },
+        migrations: [{ tag: 'v1', new_sqlite_classes: ['Directory'] }],
+      };
+      writeFileSync(join(folder, name), name.endsWith('.toml') ? stringify(fields) : JSON.stringify(fields));
+      mkdirSync(join(folder, 'src'));
+      writeFileSync(
+        join(folder, fields.main),
+        `export class Directory { fetch() { return new Response('own'); } }
+      export default { fetch: (request, env, context) => request.url.endsWith('/own')
+        ? env.PEOPLE.getByName('a').fetch(request) : edge.fetch(request, env, context) };`,
+      );
+      const printed = await run(folder, ROUNDEL, 'init', ...(await twoOrigins()));
+      expect(printed.status, printed.output).toBe(0);
+      applyInstructions(folder, printed.stdout);
+      const url = await wranglerDev(folder, port);
+      await expectBalancedAndCached(url);
+      expect(await (await fetch(`${url}/own`)).text()).toBe('own');
+    },
+  );
+});
+
 describe("a user's own Worker", LONG_TIMEOUT, () => {
   const running: OnMiniflare[] = [];
   afterAll(() => Promise.all(running.map((worker) => worker.stop())));
@@ -280,11 +368,18 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
       writeFileSync(join(project, `example-${i}.ts`), code);
     });
     cpSync(VERSIONS, project, { recursive: true });
+    cpSync(join(repository, 'docs/examples/own-code.ts'), join(project, 'own-code.ts'));
     const types = await runOwn(project, 'typescript/bin/tsc', '-p', '.');
     expect(types.status, types.output).toBe(0);
   });
 
-  it('can extend the responses of the edge, and store data', async () => {
+  it('leaves every path to the configuration', async () => {
+    expect(await (await fetch(`${url}/visits`)).text()).toMatch(/^Roundel is running/);
+  });
+
+  it("can extend the responses of the edge, and store data, as in the manual's example", async () => {
+    cpSync(join(repository, 'docs/examples/own-code.ts'), join(project, 'own-code.ts'));
+    const url = await serve('own-code.ts');
     expect(await (await fetch(`${url}/visits`)).text()).toBe('Visit 1. The one before: none.\n');
     expect(await (await fetch(`${url}/visits`)).text()).toMatch(/^Visit 2\. The one before: \d{4}-.*Z\.\n$/);
     const other = await fetch(`${url}/other`);
@@ -317,7 +412,7 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
     expect(tests.status, tests.output).toBe(0);
-    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
+    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +3 passed/);
   });
 
   it('cannot be deployed with an invalid configuration', async (test) => {

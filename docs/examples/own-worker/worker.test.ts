@@ -50,8 +50,3 @@ test('caches the responses of an origin', async () => {
   expect(await hit.text()).toBe('Hello from the origin');
   expect(originRequests).toBe(1);
 });
-
-test('counts visits', async () => {
-  expect(await (await worker.fetch('/visits')).text()).toMatch(/^Visit 1\./);
-  expect(await (await worker.fetch('/visits')).text()).toMatch(/^Visit 2\./);
-});

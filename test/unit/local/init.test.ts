@@ -8,6 +8,7 @@ import { parseEnv } from 'node:util';
 import { parse } from 'smol-toml';
 import { afterAll, describe, expect, it } from 'vitest';
 import { REGIONS } from '../../../core/config/schema/regions.ts';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { createProject } from '../../../local/init/create-project.ts';
 import { reportOf } from '../../../local/init/report.ts';
 import { OWN_NODE, TOOLS, unsupportedNode } from '../../../local/init/tools.ts';
@@ -113,6 +114,28 @@ describe('existing files', () => {
     const { folder, init } = installation(files);
     expect(() => init('edge')).toThrow(message);
     expect(readdirSync(join(folder, 'edge'))).toHaveLength(1);
+  });
+});
+
+describe('--origin and --home', () => {
+  const context = { packageFolder: repository, oldNode: null, origins: { urls: ['https://a.example'] } };
+
+  it('write a valid configuration with one cache replica, and the region as a variable only', () => {
+    const { folder } = createProject(join(root, 'site'), { ...context, home: 'apac' });
+    expect(parseConfig(JSON.parse(read(folder, 'roundel.json')))).toMatchObject({
+      config: {
+        pools: { web: { backends: [{ url: 'https://a.example' }] } },
+        routes: [{ pool: 'web', cache: { enabled: true } }],
+        shards: { cache: { replicas: 1 } },
+      },
+    });
+    expect(parse(read(folder, 'wrangler.toml')).vars).toEqual({ ROUNDEL_HOME: 'apac' });
+    expect(Object.keys(parseEnv(read(folder, '.dev.vars.example')))).toEqual(['ROUNDEL_ADMIN_TOKEN']);
+  });
+
+  it('are not dropped in favor of an existing roundel.json', () => {
+    const { folder } = installation({ 'roundel.json': '{}' });
+    expect(() => createProject(folder, context)).toThrow('roundel.json');
   });
 });
 

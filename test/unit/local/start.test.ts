@@ -35,6 +35,8 @@ describe('options', () => {
       processes: null,
       mocks: true,
       mockPort: 9001,
+      isMockPortGiven: false,
+      origins: null,
     });
   });
 
@@ -59,6 +61,8 @@ describe('options', () => {
       processes: 4,
       mocks: false,
       mockPort: 2,
+      isMockPortGiven: true,
+      origins: null,
     });
   });
 

@@ -3,7 +3,7 @@
 import type { Health } from '../../../core/api/status.ts';
 import type { BackendTraffic, Stats } from '../../../core/api/telemetry.ts';
 import type { Member } from '../../../core/discovery/members.ts';
-import { connect, connectionOf, toFailure } from '../../../local/admin/connection.ts';
+import { connect, findConnection, toFailure } from '../../../local/admin/connection.ts';
 import { StartError } from '../../../local/support/start-error.ts';
 import { InputError } from '../support/input-error.ts';
 import { sum } from './cell.ts';
@@ -30,7 +30,7 @@ export async function measurePool(
 ): Promise<MeasuredPool> {
   try {
     if (flags.url === '') throw new InputError('--url must not be empty');
-    const connection = connectionOf(flags, process.env);
+    const connection = await findConnection(flags, process.env);
     const [stats, health] = await connect(connection, () => {})
       .then((api) => Promise.all([api.stats(), api.health()]))
       .catch((error: unknown) => Promise.reject(toFailure(error, connection)));

@@ -1,0 +1,108 @@
+// The configuration that `--origin` stands for in `roundel start` and `roundel init`: one balanced, health-checked and
+// cached pool. It assumes as little as possible about the origins.
+import { type Command, InvalidArgumentError } from 'commander';
+import { parseHostAndPort, parseOriginUrl } from '../../core/config/schema/origin-url.ts';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { parseIp } from '../../core/http/ip.ts';
+import { StartError } from '../support/start-error.ts';
+
+export interface Origins {
+  readonly urls: readonly string[];
+  readonly hostHeader?: string | undefined;
+  readonly ttlSeconds?: number | undefined;
+}
+
+export interface OriginFlags {
+  readonly origin?: readonly string[];
+  readonly hostHeader?: string;
+  readonly ttl?: number;
+}
+
+const TTL_SECONDS_MAX = 31_536_000;
+/** Leaves room for a number within the 64 characters of a backend id. */
+const ID_LENGTH_MAX = 56;
+
+export const withOriginFlags = (command: Command): Command =>
+  command
+    .option('--origin <url>', 'a server to balance, health-check and cache; repeat it for each', addOrigin)
+    .option('--ttl <seconds>', 'with --origin: TTL of responses that have none', ttlOf)
+    .option(
+      '--host-header <name>',
+      'with --origin: Host header for the origins (default: their own)',
+      hostOf,
+    );
+
+/** Null without `--origin`. Throws a StartError. */
+export function originsOf({ origin, hostHeader, ttl }: OriginFlags): Origins | null {
+  if (origin) return { urls: origin, hostHeader, ttlSeconds: ttl };
+  if (hostHeader === undefined && ttl === undefined) return null;
+  throw new StartError(`${ttl === undefined ? '--host-header' : '--ttl'} needs --origin`);
+}
+
+export function originsConfig({ urls, hostHeader, ttlSeconds }: Origins, routeId: string): ConfigDocument {
+  const ids = urls.map((url) => new URL(url).host.replaceAll(/[^\w.-]+/g, '-').replace(/^-/, ''));
+  const backends = urls.map((url, i) => {
+    const id = ids[i] ?? '';
+    const isUsable = id.length <= ID_LENGTH_MAX && ids.indexOf(id) === i;
+    const { protocol, hostname } = new URL(url);
+    // Certificates rarely name an address.
+    const tlsServerName = protocol === 'https:' && isAddress(hostname) && hostHeader?.replace(/:\d+$/, '');
+    return {
+      id: isUsable ? id : `${id.slice(0, ID_LENGTH_MAX)}_${i + 1}`,
+      url,
+      ...(hostHeader && { hostHeader }),
+      ...(tlsServerName && !isAddress(tlsServerName) && { tlsServerName }),
+    };
+  });
+  return {
+    pools: {
+      web: {
+        backends,
+        strategy: { type: 'round-robin' },
+        // No path exists everywhere, and a redirect, 401 or 404 shows just as well that the server is up.
+        health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] } },
+      },
+    },
+    routes: [
+      {
+        id: routeId,
+        pool: 'web',
+        cache: { enabled: true, ...(ttlSeconds !== undefined && { defaultTtlSeconds: ttlSeconds }) },
+      },
+    ],
+  };
+}
+
+const isAddress = (host: string): boolean => host.startsWith('[') || parseIp(host) !== null;
+
+function addOrigin(text: string, earlier: readonly string[] = []): string[] {
+  const parsed = parseOriginUrl(withScheme(text.trim()));
+  if (!parsed.ok) throw new InvalidArgumentError(`It ${parsed.message}. Example: http://localhost:3000`);
+  const { scheme, host, port, basePath } = parsed.url;
+  const hasOwnPort = port !== null && port !== (scheme === 'https' ? 443 : 80);
+  const url = `${scheme}://${host}${hasOwnPort ? `:${port}` : ''}${basePath}`;
+  if (!URL.canParse(url)) throw new InvalidArgumentError('It must have a valid host name.');
+  if (earlier.includes(url)) throw new InvalidArgumentError('It is given twice.');
+  return [...earlier, url];
+}
+
+/** A bare domain name is taken for a public site. Anything with an address, a local name or a port is plain HTTP. */
+function withScheme(text: string): string {
+  if (/^[a-z][a-z\d+.-]*:\/|^https?:/i.test(text)) return text;
+  if (/^:?\d+$/.test(text)) return withScheme(`localhost:${text.replace(':', '')}`);
+  const parsed = parseHostAndPort(text.split('/')[0] ?? '');
+  if (!parsed.ok) return `http://${text}`;
+  const { host, port } = parsed;
+  const isPublic = host.includes('.') && !isAddress(host) && !/\.(localhost|local|internal|test)$/.test(host);
+  return `${port === 443 || (port === null && isPublic) ? 'https' : 'http'}://${text}`;
+}
+
+function ttlOf(text: string): number {
+  if (/^\d+$/.test(text) && Number(text) <= TTL_SECONDS_MAX) return Number(text);
+  throw new InvalidArgumentError(`It must be a number of seconds, 0–${TTL_SECONDS_MAX}.`);
+}
+
+function hostOf(text: string): string {
+  if (parseHostAndPort(text).ok) return text;
+  throw new InvalidArgumentError('It must be a host name, such as www.example.com.');
+}

@@ -1,0 +1,170 @@
+// `roundel start` for the user's own servers: `--origin`, the roundel.json of a project, and when there are mocks.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { RequestListener } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { mockPorts } from '../../local/start/mocks-on-demand.ts';
+import { checkPorts } from '../../local/start/preflight.ts';
+import { ApiClient } from '../../worker/api/client.ts';
+import { startLocalServer } from '../support/local-server.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { endAllStarts, runStart } from '../support/start-command.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+let folder = '';
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'roundel-origins-'));
+});
+afterEach(async () => {
+  await endAllStarts();
+  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+});
+
+async function origin(listener: RequestListener) {
+  const server = await startLocalServer(listener);
+  onTestFinished(server.stop);
+  return server;
+}
+
+async function start(...args: string[]) {
+  const command = runStart({
+    folder,
+    args: ['--port', '0', '--processes', '1', '--state', 'state', ...args],
+  });
+  const { url, token } = await command.ready();
+  return {
+    ...command,
+    url,
+    api: new ApiClient({ baseUrl: `${url}/_roundel`, token, fetch }),
+    text: async (path: string, headers = {}) => (await fetch(`${url}${path}`, { headers })).text(),
+    isHit: async (path: string) => {
+      const response = await fetch(`${url}${path}`);
+      await response.text();
+      return /; hit/.test(response.headers.get('cache-status') ?? '');
+    },
+    async stop() {
+      command.child.kill('SIGTERM');
+      await command.ended;
+    },
+  };
+}
+
+const write = (name: string, content: unknown) =>
+  writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
+const responding = (body: string) => ({ routes: [{ id: 'all', respond: { status: 200, body } }] });
+
+describe('--origin', () => {
+  it('balances and health-checks origins without a home page, and caches only what they allow', async () => {
+    const app = (name: string, status: number) =>
+      origin(({ url }, response) => {
+        if (url === '/') response.writeHead(status, { Location: '/login' });
+        if (url === '/public') response.setHeader('Cache-Control', 'max-age=600');
+        response.end(name);
+      });
+    const origins = await Promise.all([app('a', 404), app('b', 401), app('c', 302), app('d', 503)]);
+    const edge = await start(...origins.flatMap(({ url }) => ['--origin', `localhost:${new URL(url).port}`]));
+    const failed = new URL(origins[3].url).port;
+    await waitUntil(() => edge.stderr().includes(`localhost-${failed} is unhealthy`));
+    expect(edge.stderr().match(/is unhealthy/g)).toHaveLength(1);
+    await waitUntil(async () => {
+      const names: string[] = [];
+      for (let i = 0; i < 6; i++) names.push(await edge.text('/page'));
+      return names.sort().join('') === 'aabbcc';
+    });
+    await waitUntil(() => edge.isHit('/public'));
+    expect(await edge.isHit('/page')).toBe(false);
+    expect(edge.stdout()).toContain('--ttl');
+  });
+
+  it("never serves its own trial, another visitor's page, or that of an earlier start", {
+    tags: 'slow',
+  }, async () => {
+    const echo = (name: string) =>
+      origin(({ headers }, response) =>
+        response.end(`${name} ${headers.host} ${headers.cookie ?? headers['user-agent']}`),
+      );
+    const [a, b] = await Promise.all([echo('a'), echo('b')]);
+    const flags = ['--ttl', '600', '--host-header', 'www.example.com'];
+    const first = await start('--origin', a.url, ...flags);
+    expect(first.stdout()).toContain('"hit"');
+    expect(await first.text('/', { Cookie: 'me=1' })).toBe('a www.example.com me=1');
+    expect(await first.text('/', { 'User-Agent': 'browser' })).toBe('a www.example.com browser');
+    await waitUntil(() => first.isHit('/'));
+    await first.stop();
+    // The port is part of the cache key.
+    const second = await start('--origin', b.url, ...flags, '--port', new URL(first.url).port);
+    expect(await second.text('/')).toMatch(/^b /);
+  });
+
+  it('says which configuration it replaces, and when its own was changed', { tags: 'slow' }, async () => {
+    const { url } = await origin((_, response) => response.end('origin'));
+    const first = await start('--no-mocks');
+    await first.api.putConfig(responding('mine'));
+    await first.stop();
+    const second = await start('--origin', url);
+    expect(await second.text('/')).toBe('origin');
+    await second.api.rollBack(Number(/config rollback (\d+)/.exec(second.stderr())?.[1]));
+    expect(second.stderr()).not.toContain('config history');
+    await second.stop();
+    const third = await start('--origin', url);
+    expect([await third.text('/'), third.stderr()]).toEqual([
+      'mine',
+      expect.stringContaining('config history'),
+    ]);
+  });
+});
+
+describe('a project', () => {
+  it('has its roundel.json served, with the signing secrets of .dev.vars but not its tokens', async () => {
+    const { url } = await origin((_, response) => response.end('origin'));
+    write('roundel.json', {
+      pools: { web: { backends: [{ id: 'a', url }], affinity: { type: 'cookie' } } },
+      routes: [{ id: 'all', pool: 'web' }],
+    });
+    write('.dev.vars', 'ROUNDEL_AFFINITY_SECRET=a-secret-for-cookies\nROUNDEL_READ_TOKEN=read\n');
+    const edge = await start();
+    expect((await fetch(edge.url)).headers.get('set-cookie')).toContain('roundel-affinity=');
+    const headers = { Authorization: 'Bearer read' };
+    expect((await fetch(`${edge.url}/_roundel/v1/config`, { headers })).status).toBe(401);
+    expect(edge.stderr()).toContain('ROUNDEL_READ_TOKEN');
+  });
+
+  it('keeps a configuration from elsewhere until --config names the file', { tags: 'slow' }, async () => {
+    const served = async (...args: string[]) => {
+      const edge = await start('--no-mocks', ...args);
+      return [await edge.text('/'), edge.stderr().includes('--config'), await edge.stop()].slice(0, 2);
+    };
+    const first = await start('--no-mocks');
+    await first.api.putConfig(responding('api'));
+    await first.stop();
+    write('roundel.json', responding('one'));
+    expect(await served()).toEqual(['api', true]);
+    expect(await served('--config', 'roundel.json')).toEqual(['one', false]);
+    write('roundel.json', responding('two'));
+    expect(await served()).toEqual(['two', false]);
+  });
+});
+
+const isFree = await checkPorts(mockPorts(9001)).then(
+  () => true,
+  () => false,
+);
+
+describe('--config', { tags: 'slow' }, () => {
+  it(
+    'starts the mock origins only if the configuration names their ports',
+    onlyIf(isFree, 'their ports are in use'),
+    async () => {
+      write('my.json', responding('mine'));
+      const edge = await start('--config', 'my.json');
+      await expect(checkPorts(mockPorts(9001))).resolves.toBeUndefined();
+      await edge.stop();
+      const pools = { web: { backends: [{ id: 'b', url: 'http://127.0.0.1:9002' }] } };
+      write('my.json', { pools, routes: [{ id: 'all', pool: 'web' }] });
+      const mocked = await start('--config', 'my.json');
+      expect(await mocked.text('/hello')).toMatch(/^Hello from origin b/);
+      await mocked.stop();
+    },
+  );
+});
