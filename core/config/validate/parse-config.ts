@@ -1,6 +1,7 @@
 // Validates a whole configuration document and fills in the defaults, or names every bad field.
 import type { z } from 'zod';
 import { isSecretReference } from '../../secret-reference.ts';
+import { addHints } from '../hints/add-hints.ts';
 import { withRouteDefaults } from '../route-defaults.ts';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
@@ -11,6 +12,7 @@ import type { Config, ConfigDocument } from '../schema/schema.ts';
 import { configSchema, poolSchema } from '../schema/schema.ts';
 import { fillAttemptDefaults } from './attempts-rules.ts';
 import { crossFieldErrors } from './cross-field.ts';
+import { conflicts } from './example-conflicts.ts';
 import { fillTimeoutDefault } from './health-rules.ts';
 import { checkRouteDefaults, errorsAsWritten } from './route-defaults-rules.ts';
 import { fieldErrorsOf, PLAIN_MESSAGES } from './schema-errors.ts';
@@ -57,7 +59,8 @@ export function parseConfig(given: unknown): ParsedConfig {
       ...crossFieldErrors(merged),
     ]),
   ];
-  if (!parsed.success || errors.length > 0) return { ok: false, errors: firstPerPath(errors) };
+  if (!parsed.success || errors.length > 0)
+    return { ok: false, errors: addHints(firstPerPath(errors), document, conflicts) };
   const config = fillPoolDefaults(withRegionsFor(parsed.data, document), document);
   return { ok: true, config, document: document as ConfigDocument };
 }

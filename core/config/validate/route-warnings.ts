@@ -15,6 +15,7 @@ import { warnAboutPurgeAllow } from './purge-warnings.ts';
 import { warnAboutRedirectLoops } from './redirect-loop-warnings.ts';
 import { warnAboutResponses } from './respond-warnings.ts';
 import { warnAboutDeadEnds, warnAboutFallbacks } from './rewrite-warnings.ts';
+import { warnAboutRootPaths } from './root-path-warnings.ts';
 import { warnAboutRouteOrder } from './route-order-warnings.ts';
 import { warnAboutSetHeaders } from './set-headers-warnings.ts';
 import { warnAboutVisitors } from './visitor-warnings.ts';
@@ -27,6 +28,7 @@ export function warnAboutRoutes(config: Config, warn: ReportIssue): void {
   warnAboutForwardAuth(config, warn);
   warnAboutPurgeAllow(routes, warn);
   warnAboutRouteOrder(routes, warn);
+  warnAboutRootPaths(routes, warn);
   warnAboutVisitors(routes, warn);
   warnAboutRedirectLoops(routes, warn);
   warnAboutFallbacks(routes, warn);

@@ -21,6 +21,7 @@ import { warnAboutSecretVariables } from './secret-rules.ts';
 import { warnAboutServerNames } from './server-name-rules.ts';
 import { regionsOfCache, requestedShards, shardsOfNewState } from './shards-of-state.ts';
 import { warnAboutTelemetry } from './telemetry-warnings.ts';
+import { warnAboutUnits } from './unit-warnings.ts';
 
 /** A longer list would not help the reader. */
 const WARNINGS_MAX = 50;
@@ -75,6 +76,7 @@ function findWarnings(config: Config, document: MergedDocument, warn: ReportIssu
   warnAboutBackends(config, warn);
   for (const [name, pool] of Object.entries(config.pools)) {
     warnAboutFailureHandling(pool, getOwn(document.pools, name), ['pools', name], warn);
+    warnAboutUnits(getOwn(document.pools, name), ['pools', name], warn);
     const { health } = pool;
     if (health) warnAboutRegions(['pools', name, 'health', 'vantages'], health.vantages);
   }

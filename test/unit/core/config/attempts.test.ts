@@ -145,7 +145,9 @@ describe('the configuration of attempts', () => {
 
   it('lists the allowed values', () => {
     expect(errorsOf({ retry: { on: ['5xx'] } })).toEqual({
-      'pools.web.retry.on[0]': 'must be one of "connect-failure", "gateway-error", "timeout"',
+      'pools.web.retry.on[0]': expect.stringContaining(
+        'must be one of "connect-failure", "gateway-error", "timeout"',
+      ),
     });
   });
 });

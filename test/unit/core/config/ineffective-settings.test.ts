@@ -288,7 +288,7 @@ describe('a pool', () => {
         { affinity: { name: 'a' } },
       ],
       ['affinity.type is not set', { affinity: { name: 'a' } }, { affinity: { type: 'cookie' } }],
-      ['windowMs is not set', { slowStart: { fromRatio: 0.5 } }, { slowStart: { windowMs: 1 } }],
+      ['windowMs is not set', { slowStart: { fromRatio: 0.5 } }, { slowStart: { windowMs: 1_000 } }],
       ['pools.empty.backends is empty', { fallbackPool: 'empty' }, { fallbackPool: 'other' }],
       ['allows no retries', { retry: { ...retry, attemptsMax: 1 } }, { retry: { statuses: null } }],
       ['attemptsMax has no', { retry: { attemptsMax: 3, on: [] } }, { hedge }],

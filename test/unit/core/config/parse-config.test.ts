@@ -142,12 +142,12 @@ describe('a configuration document', () => {
         'shards.regions',
       ].sort(),
     );
-    expect(errors.extra).toBe('unknown field');
-    expect(errors['routes[1].pool']).toBe('required');
+    expect(errors.extra).toMatch(/^unknown field/);
+    expect(errors['routes[1].pool']).toMatch(/^required/);
     expect(errors['pools.web.backends[1].id']).toBe(
       'must be unique: pools.web.backends[0] has the same value',
     );
-    expect(errors['pools.web.backends[1].weight']).toBe('must be a number, not NaN');
+    expect(errors['pools.web.backends[1].weight']).toMatch(/^must be a number, not NaN/);
     expect(errors['pools.web.backends[0].weight']).toBe('must be at least 0');
     expect(errors['routes[0].pool']).toBe('unknown pool "api"');
   });
@@ -522,6 +522,6 @@ it.each([
   const pools = { web: { backends: [{ ...backend('a'), [name]: text }] } };
   const path = `pools.web.backends[0].${name}`;
   expect(errorsOf({ pools })).toEqual({
-    [path]: expect.stringMatching(/; it starts or ends with a space or line break$/),
+    [path]: expect.stringMatching(/; it starts or ends with a space or line break/),
   });
 });

@@ -175,7 +175,7 @@ describe('errors', () => {
 
   it('refuses null in a document without defaults', () => {
     expect(errorsOf({ pools, routes: [{ id: 'a', pool, allow: null }] })).toEqual([
-      'routes[0].allow must be a list, not null',
+      expect.stringContaining('routes[0].allow must be a list, not null'),
     ]);
   });
 

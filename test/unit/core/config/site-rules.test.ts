@@ -87,7 +87,7 @@ describe('the rules of a route', () => {
 
   it('need no pool where the edge responds by itself', () => {
     expect(errorsOf({ respond: { body: 'User-agent: *\nDisallow: /\n' } })).toEqual({});
-    expect(errorsOf({})).toEqual({ 'routes[0].pool': 'required' });
+    expect(errorsOf({})).toEqual({ 'routes[0].pool': expect.stringMatching(/^required/) });
   });
 
   it('refuse hashes that Workers cannot compute', () => {

@@ -132,9 +132,9 @@ it('settings of a feature that was never turned on cause a warning, but not if i
     'routes[0].cache.enabled',
   ]);
   const chosen = { enabled: false, defaultTtlSeconds: 60 };
-  expect(warningsOf(withSettings({ enabled: true, afterMs: 50 }, { max: 0, timeoutMs: 9 }, chosen))).toEqual(
-    [],
-  );
+  expect(
+    warningsOf(withSettings({ enabled: true, afterMs: 50 }, { max: 0, timeoutMs: 900 }, chosen)),
+  ).toEqual([]);
   expect(warningsOf(withSettings({}, {}, {}))).toEqual([]);
 });
 
