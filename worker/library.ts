@@ -11,20 +11,23 @@ export { KeyValue as KeyValueNamespace } from './kv/bindings/kv-namespace.ts';
 export type { Env } from './types/env.ts';
 export type { ReducedPair, Reducer, RoundelOptions } from './types/reducers.ts';
 
-export interface Edge {
-  fetch(request: Request, env: Env, context: ExecutionContext): Response | Promise<Response>;
+export interface Edge<Context = ExecutionContext> {
+  fetch(request: Request, env: Env, context: Context): Response | Promise<Response>;
 }
 
+/** All that Roundel uses of a request's context. Frameworks such as hono declare less than the platform does. */
+type UsedContext = Pick<ExecutionContext, 'waitUntil'>;
+
 /** Handles requests as the product's own Worker does, including those for the control plane. */
-export function createEdge(): Edge {
-  return { fetch: product.default.fetch };
+export function createEdge(): Edge<UsedContext> {
+  return { fetch: product.default.fetch } as Edge<UsedContext>;
 }
 
 /**
  * Like `createEdge`, with a shipped configuration and custom reducers. Call it while your main module loads: the
  * Durable Objects run the same module, and need them too.
  */
-export function createRoundel({ config, reducers = {} }: RoundelOptions = {}): Edge {
+export function createRoundel({ config, reducers = {} }: RoundelOptions = {}): Edge<UsedContext> {
   if (config !== undefined) SHIPPED_CONFIG.set(config);
   addReducers(reducers);
   return createEdge();
@@ -47,4 +50,4 @@ export type Telemetry = DurableObject<unknown>;
 
 /** For a Worker that adds nothing: `export { default, Directory, … } from 'roundel'`. */
 // Not `createEdge()`: `roundel start --redis-port` needs the handler for TCP connections too.
-export default product.default as Edge;
+export default product.default as Edge<UsedContext>;

@@ -124,7 +124,7 @@ function withNamespaces<Env extends object>(
   const namespaces = OBJECT_BINDINGS.flatMap((binding) => {
     const namespace = (env as LocationEnv)[binding];
     // A missing binding is reported where it is used.
-    return namespace === undefined ? [] : [[binding, replace(namespace)]];
+    return typeof namespace?.idFromName !== 'function' ? [] : [[binding, replace(namespace)]];
   });
   return Object.setPrototypeOf({ ...env, ...Object.fromEntries(namespaces), ...settings }, env);
 }

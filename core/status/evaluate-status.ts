@@ -3,7 +3,9 @@
 
 import type { Status } from '../api/status.ts';
 import { isFuture } from '../clock-steps.ts';
+import { MISSING_BINDINGS_ADVICE } from '../directory/missing-bindings.ts';
 import { counted, plain } from '../text/plain-text.ts';
+import { sentence } from '../text/sentences.ts';
 import { checkAlerts } from './check-alerts.ts';
 import { checkBackup, checkHeldBackups, checkRestore } from './check-backup.ts';
 import { checkConfig } from './check-config.ts';
@@ -32,6 +34,7 @@ export function evaluateStatus(collected: StatusInputs, control: string): Status
   const configProblems = checkConfig(inputs, commands);
   const isUnreported = ({ subject }: Problem) => configProblems.every((other) => other.subject !== subject);
   const found = [
+    ...checkBindings(inputs),
     ...checkHost(inputs),
     ...checkUnresponsive(inputs),
     ...configProblems,
@@ -91,6 +94,14 @@ function summaryOf(errors: readonly Problem[], warnings: readonly Problem[]): st
   return `Serving, with a warning: ${warning.what}${more}`;
 }
 
+function checkBindings({ missingBindings }: StatusInputs): Problem[] {
+  if (!missingBindings) return [];
+  const what = sentence(missingBindings);
+  return [
+    { severity: 'error', subject: 'bindings', since: null, what, todo: MISSING_BINDINGS_ADVICE, event: null },
+  ];
+}
+
 const OBJECTS = {
   version: ['directory', 'error', 'the configuration and backend health are unknown'],
   pools: ['directory', 'error', 'the configuration and backend health are unknown'],
@@ -103,6 +114,8 @@ const OBJECTS = {
 
 /** One problem for each object that does not reply, since the rest of the status lacks its information. */
 function checkUnresponsive(inputs: StatusInputs): Problem[] {
+  // The objects call each other, so one missing binding can silence any of them, and waiting would not help.
+  if (inputs.missingBindings) return [];
   const unresponsive = new Map<string, Problem>();
   for (const [part, [subject, severity, effect]] of Object.entries(OBJECTS)) {
     const reply = inputs[part as keyof typeof OBJECTS];

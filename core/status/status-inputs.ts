@@ -87,6 +87,8 @@ export interface StatusInputs {
   readonly purges: StatusReply<{ readonly oldest: readonly PurgeSeen[]; readonly total: number }>;
   /** The Worker's bindings. Default: none. */
   readonly env?: object;
+  /** Names the Durable Object bindings that the Worker lacks. */
+  readonly missingBindings?: string | null | undefined;
   /** Id of the restore that is unfinished. */
   readonly restore?: string | undefined;
   /** The running resharding job. */

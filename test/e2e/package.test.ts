@@ -34,7 +34,15 @@ import { waitUntil } from '../support/wait-until.ts';
 
 /** Uncompressed, on every plan: https://developers.cloudflare.com/workers/platform/limits/#worker-size */
 const WORKER_BYTES_MAX = 63.9 * 2 ** 20;
-const LINKED = ['workerd', 'wrangler', 'miniflare', 'vitest', 'typescript', '@cloudflare/workers-types'];
+const LINKED = [
+  'workerd',
+  'wrangler',
+  'miniflare',
+  'vitest',
+  'typescript',
+  '@cloudflare/workers-types',
+  'hono',
+];
 const SHARED_SETTINGS = [
   'compatibility_date',
   'compatibility_flags',

@@ -56,6 +56,8 @@ interface Caller {
 export async function snapshotOf(call: Caller): Promise<EdgeSnapshot> {
   const snapshot = await call.edge.snapshots.current(call.context);
   if (snapshot) return snapshot;
+  const { missingBindings } = call.edge;
+  if (missingBindings) throw new Problem('no-config', `Cannot respond: ${missingBindings}`);
   const why = call.edge.snapshots.refusal() ?? 'this isolate has not reached the Directory yet';
   throw new Problem('no-config', `Cannot respond: ${why}`, { headers: RETRY_AFTER });
 }

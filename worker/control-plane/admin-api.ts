@@ -5,7 +5,7 @@ import { type Role, roleFor } from '../api/auth.ts';
 import { rolesOfCaller } from '../api/browser-session.ts';
 import type { BodyDefinition, Operation } from '../api/operation.ts';
 import { pathValues } from '../api/path-values.ts';
-import { Problem, problemResponse } from '../api/problem.ts';
+import { Problem, problemResponse, statusOf } from '../api/problem.ts';
 import { readQuery } from '../api/query.ts';
 import { readJson } from '../api/read-body.ts';
 import { validated } from '../api/validate.ts';
@@ -113,10 +113,26 @@ async function perform(
 ): Promise<Response> {
   try {
     return await authorizeAndHandle(operation, request, bindings, context);
-  } catch (error) {
+  } catch (thrown) {
+    const error = namingBindings(thrown, bindings.edge);
     if (error instanceof Problem && operation.refusal !== undefined) return operation.refusal(error);
     throw error;
   }
+}
+
+/** The objects call each other, so a missing binding may show as any other failure. Retrying does not help then. */
+function namingBindings(error: unknown, { missingBindings }: Edge): unknown {
+  if (!missingBindings) return error;
+  if (!(error instanceof Problem)) {
+    console.error('A request to the admin API failed:', error);
+    return new Problem('internal', `Cannot respond: ${missingBindings}`);
+  }
+  if (statusOf(error.code) < 500) return error;
+  const { 'retry-after': _, ...headers } = error.extras.headers ?? {};
+  const detail = error.message.includes(missingBindings)
+    ? error.message
+    : `${error.message}; ${missingBindings}`;
+  return new Problem(error.code, detail, { ...error.extras, headers });
 }
 
 async function authorizeAndHandle(

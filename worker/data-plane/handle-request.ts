@@ -150,7 +150,9 @@ function accept(incoming: IncomingRequest): HandlerResult | Promise<HandlerResul
     const current = edge.snapshots.forRouting(request, executionCtx, startedAt);
     if (current instanceof Promise) state.speculativeLookup = startSpeculativeLookup(incoming, target);
     return thenSync(current, (snapshot) =>
-      snapshot === null ? noConfig(edge.snapshots.refusal()) : routeRequest(incoming, target, snapshot),
+      snapshot === null
+        ? noConfig(edge.missingBindings ?? edge.snapshots.refusal())
+        : routeRequest(incoming, target, snapshot),
     );
   });
 }

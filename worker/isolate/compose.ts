@@ -12,6 +12,12 @@ import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-li
 import { UnstableFiles } from '../../core/cache/unstable-files.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
+import {
+  isNamespace,
+  MISSING_BINDINGS_ADVICE,
+  missingBindingsOf,
+  type ObjectBinding,
+} from '../../core/directory/missing-bindings.ts';
 import { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
@@ -101,6 +107,13 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   if (jurisdictionSetting(first).type === 'local') {
     console.warn('ROUNDEL_JURISDICTION has no effect here: workerd keeps all objects on this machine');
   }
+  // Environments that lack other bindings are another deployment.
+  const missingBindings = missingBindingsOf(first);
+  if (missingBindings !== null) console.error(`roundel: ${missingBindings}. ${MISSING_BINDINGS_ADVICE}`);
+  const bound = (name: ObjectBinding): DurableObjectNamespace => {
+    if (missingBindings !== null && !isNamespace(env[name])) throw new Error(missingBindings);
+    return env[name];
+  };
   const now = () => Date.now();
   const [seed = 0] = crypto.getRandomValues(new Uint32Array(1));
   const random = seededRandom(seed);
@@ -114,8 +127,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   // A stub belongs to the request that makes it, and is dead after a failure, so each call gets a new one.
   const single = <Rpc>(namespace: DurableObjectNamespace, name: SingleObject): Rpc =>
     singleObject(namespace, name, homeOf(env.ROUNDEL_HOME, snapshots.peek()?.config.shards.regions));
-  const directory = () => single<DirectoryRpc>(env.DIRECTORY, 'directory');
-  const telemetryObject = () => single<TelemetryRpc>(env.TELEMETRY, 'telemetry');
+  const directory = () => single<DirectoryRpc>(bound('DIRECTORY'), 'directory');
+  const telemetryObject = () => single<TelemetryRpc>(bound('TELEMETRY'), 'telemetry');
   const proofs = new SuccessLog();
   const lines = new BatchedLines((text) => console.log(text));
   const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
@@ -131,7 +144,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   const sealed = (): SealedCache => {
     const [prefix, secret] = [prefixOf(env), env.ROUNDEL_ADMIN_TOKEN];
     // Each deployment's namespace gives the name another id.
-    const deployment = () => env.DIRECTORY.idFromName('directory').toString();
+    const deployment = () => bound('DIRECTORY').idFromName('directory').toString();
     const create = () => new SealedCache({ open, prefix, secret, deployment });
     return getOrCreate(sealedCaches, JSON.stringify([prefix, secret]), create);
   };
@@ -153,6 +166,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   };
   const common: Omit<Edge, 'env' | 'pools' | 'affinitySigner' | 'platformCache' | 'accessLog'> = {
     identity: {},
+    missingBindings,
     now,
     random,
     isolateId,
@@ -186,8 +200,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     endedSessions: new EndedSessions({ now, directory }),
     shards: createShardClients({
       namespace: {
-        idFromName: (name) => env.SHARD_REPLICA.idFromName(name),
-        get: (id, options) => env.SHARD_REPLICA.get(id as DurableObjectId, options),
+        idFromName: (name) => bound('SHARD_REPLICA').idFromName(name),
+        get: (id, options) => bound('SHARD_REPLICA').get(id as DurableObjectId, options),
       },
       sharesThread: env.ROUNDEL_ONE_MACHINE !== undefined,
       now,
@@ -222,9 +236,9 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     }),
     telemetry,
     directory,
-    healthMonitor: (pool, vantage) => healthMonitor<HealthMonitorRpc>(env.HEALTH_MONITOR, pool, vantage),
-    purgeCoordinator: () => single<PurgeCoordinatorRpc>(env.PURGE_COORDINATOR, 'purge-coordinator'),
-    backupDriver: () => single<BackupDriverRpc>(env.PURGE_COORDINATOR, 'backup-driver'),
+    healthMonitor: (pool, vantage) => healthMonitor<HealthMonitorRpc>(bound('HEALTH_MONITOR'), pool, vantage),
+    purgeCoordinator: () => single<PurgeCoordinatorRpc>(bound('PURGE_COORDINATOR'), 'purge-coordinator'),
+    backupDriver: () => single<BackupDriverRpc>(bound('PURGE_COORDINATOR'), 'backup-driver'),
     telemetryObject,
   };
 

@@ -41,6 +41,8 @@ export interface Edge {
   readonly env: Env;
   /** The same for the edges of all copies of `env`. Keep state by this, since each copy has another `Edge`. */
   readonly identity: object;
+  /** Names the Durable Object bindings that `env` lacks; null if it has all. */
+  readonly missingBindings: string | null;
   now(): number;
   readonly random: Random;
   /** A random text that identifies the isolate. */

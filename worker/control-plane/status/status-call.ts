@@ -66,6 +66,7 @@ async function collectStatus(call: Call<unknown, unknown>): Promise<StatusInputs
   return {
     nowMs: edge.now(),
     env: edge.env,
+    missingBindings: edge.missingBindings,
     version,
     pools,
     shards,

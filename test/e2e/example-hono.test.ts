@@ -1,0 +1,135 @@
+// docs/examples/hono on Miniflare, with its own wrangler.jsonc, and what the same Worker says if bindings are missing.
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { build } from 'esbuild';
+import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
+import { parse } from 'smol-toml';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { Status } from '../../core/api/status.ts';
+import { OBJECT_BINDINGS } from '../../core/directory/jurisdiction.ts';
+import { MISSING_BINDINGS_ADVICE } from '../../core/directory/missing-bindings.ts';
+import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
+import { repository } from '../../local/support/repository.ts';
+import { type LocalServer, startLocalServer } from '../support/local-server.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const FOLDER = join(repository, 'docs/examples/hono');
+const read = (name: string) => readFileSync(join(FOLDER, name), 'utf8');
+const wrangler = JSON.parse(read('wrangler.jsonc'));
+const BINDINGS: { name: string; class_name: string }[] = wrangler.durable_objects.bindings;
+const TOKEN = 'miniflare-token';
+const ADMIN = { headers: { authorization: `Bearer ${TOKEN}` } };
+
+/** Gives the example no more of the context than Roundel's types ask for. */
+const ENTRY = `
+  import app from './worker.ts';
+  export * from './worker.ts';
+  export default { fetch: (request, env, context) => app.fetch(request, env, { waitUntil: (work) => context.waitUntil(work) }) };`;
+
+let origin: LocalServer;
+let script = '';
+beforeAll(async () => {
+  origin = await startLocalServer(({ url }, response) =>
+    response.writeHead(200, { 'cache-control': 'max-age=600' }).end(`origin ${url}`),
+  );
+  const contents = read('roundel.json').replace('https://origin.example.com', origin.url);
+  const { outputFiles } = await build({
+    stdin: { contents: ENTRY, resolveDir: FOLDER },
+    bundle: true,
+    write: false,
+    format: 'esm',
+    target: 'es2024',
+    external: ['cloudflare:*'],
+    alias: { roundel: join(repository, 'worker/library.ts') },
+    plugins: [
+      {
+        name: 'local-origin',
+        setup: ({ onLoad }) =>
+          onLoad({ filter: /roundel\.json$/ }, ({ path }) =>
+            dirname(path) === FOLDER ? { contents, loader: 'json' } : undefined,
+          ),
+      },
+    ],
+  });
+  script = outputFiles[0]?.text ?? '';
+});
+afterAll(() => origin?.stop());
+
+async function start(missing: readonly string[] = [], variables: Record<string, string> = {}) {
+  const log: string[] = [];
+  // The class stays, as it does when only the name of its binding is wrong.
+  const objects = BINDINGS.map(({ name, class_name: className }) => [
+    missing.includes(name) ? `OTHER_${className}` : name,
+    { className, useSQLite: true },
+  ]);
+  const runtime = new Miniflare(
+    convertV4MiniflareOptions({
+      modules: [{ type: 'ESModule', path: 'worker.js', contents: script }],
+      compatibilityDate: wrangler.compatibility_date,
+      compatibilityFlags: wrangler.compatibility_flags,
+      bindings: { ROUNDEL_ADMIN_TOKEN: TOKEN, ...variables },
+      durableObjects: Object.fromEntries(objects),
+      handleStructuredLogs: ({ message }: { message: string }) => void log.push(message),
+    }),
+  );
+  onTestFinished(() => runtime.dispose());
+  const { origin: url } = await runtime.ready;
+  const status = async () => (await (await fetch(`${url}/_roundel/v1/status`, ADMIN)).json()) as Status;
+  return { url, status, adviceLogged: () => log.filter((line) => line.includes(MISSING_BINDINGS_ADVICE)) };
+}
+
+it('is what the manual shows, and has the bindings of the product', () => {
+  const page = readFileSync(join(repository, 'docs/library.md'), 'utf8');
+  const block = (language: string) =>
+    new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'ms').exec(page)?.[1] ?? '';
+  const { compatibility_flags, durable_objects, migrations } = wrangler;
+  expect(page).toContain(read('worker.ts'));
+  expect(JSON.parse(block('jsonc'))).toEqual({ compatibility_flags, durable_objects, migrations });
+  expect(parse(block('toml'))).toEqual({ compatibility_flags, durable_objects, migrations });
+  expect(BINDINGS.map(({ name, class_name: className }) => ({ name, className }))).toEqual(
+    readWranglerConfig().durableObjects,
+  );
+  expect(migrations[0].new_sqlite_classes).toEqual(BINDINGS.map((binding) => binding.class_name));
+});
+
+it("serves hono's route, cached pages and the admin API", async () => {
+  const { url, status, adviceLogged } = await start();
+  expect(await (await fetch(`${url}/hello`)).text()).toBe('Hello from hono\n');
+  await waitUntil(async () => {
+    const response = await fetch(`${url}/page`);
+    return (
+      (await response.text()) === 'origin /page' && /\bhit\b/.test(`${response.headers.get('cache-status')}`)
+    );
+  });
+  expect(await (await fetch(`${url}/form`, { method: 'POST', body: 'a' })).text()).toBe('origin /form');
+  await waitUntil(async () => (await status()).ok);
+  expect(adviceLogged()).toEqual([]);
+});
+
+it.each([[[...OBJECT_BINDINGS]], ...OBJECT_BINDINGS.map((name) => [[name]])] as string[][][])(
+  'without %j, the status and the log name just that',
+  async (missing = []) => {
+    const namedIn = (text = '') => OBJECT_BINDINGS.filter((name) => text.includes(name));
+    const { url, status, adviceLogged } = await start(missing);
+    const [page, { ok, summary, problems }] = await Promise.all([fetch(`${url}/page`), status()]);
+    const body = await page.text();
+    if (missing.includes('DIRECTORY')) expect(page.status).toBe(503);
+    if (page.status !== 200) expect(namedIn(body)).toEqual(missing);
+    expect([ok, namedIn(summary)]).toEqual([false, missing]);
+    expect(problems.filter(({ severity }) => severity === 'error')).toMatchObject([
+      { subject: 'bindings', todo: MISSING_BINDINGS_ADVICE },
+    ]);
+    await waitUntil(async () => adviceLogged().length > 0);
+    expect(adviceLogged().map(namedIn)).toEqual([missing]);
+  },
+);
+
+it.each([
+  ['DIRECTORY', 'config'],
+  ['TELEMETRY', 'events'],
+])('with a variable in place of %s, GET %s names it and invites no retry', async (name, path) => {
+  const { url } = await start([name], { [name]: 'text' });
+  const response = await fetch(`${url}/_roundel/v1/${path}`, ADMIN);
+  expect([response.status, response.headers.get('retry-after')]).toEqual([503, null]);
+  expect(await response.json()).toMatchObject({ detail: expect.stringContaining(name) });
+});
