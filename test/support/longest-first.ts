@@ -29,6 +29,7 @@ const LONG = [
   'e2e/rate-limits',
   'unit/tools/bench/distribution',
   'unit/tools/bench/replay',
+  'unit/tools/bench/strategy-reports',
 ];
 
 /** Not interleaved, since a worker is reused only if the next file is of its project. */

@@ -23,6 +23,7 @@ const PROGRAMS = {
   'redis-cli': { variable: 'ROUNDEL_TEST_REDIS_CLI', aliases: ['valkey-cli'] },
   'redis-server': { variable: 'ROUNDEL_TEST_REDIS_SERVER', aliases: ['valkey-server'] },
   'systemd-analyze': { variable: 'ROUNDEL_TEST_SYSTEMD_ANALYZE', aliases: [] },
+  varnishd: { variable: 'ROUNDEL_TEST_VARNISHD', aliases: [] },
 } as const;
 
 type Program = keyof typeof PROGRAMS;
@@ -33,7 +34,7 @@ export function needs(program: Program): TestOptions {
   return onlyIf((isCi && program !== 'consul') || find(program) !== null, missing(program));
 }
 
-/** Like `needs`, but skips under CI too: for a program that Debian does not package. */
+/** Like `needs`, but skips under CI too: for a program that CI does not install. */
 export const wants = (program: Program): TestOptions => onlyIf(find(program) !== null, missing(program));
 
 /** Throws if the program is missing, so call it inside a test or hook. */

@@ -12,10 +12,11 @@ export interface RunFlags extends LabOptions {
 
 export interface LabResult {
   /** The result of `--json`. */
-  readonly report: { readonly environment: Environment };
+  readonly report: { readonly environment: Environment; readonly numbers?: readonly NumberRow[] };
   /** The result as text. */
   readonly table: string;
   readonly plots: readonly Plot[];
+  /** The figures with goals that the page shows. */
   readonly numbers: readonly NumberRow[];
 }
 

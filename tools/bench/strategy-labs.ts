@@ -8,6 +8,11 @@ import { queuesPlots } from './queues/queues-plots.ts';
 import { queuesTable } from './queues/queues-table.ts';
 import { runQueues } from './queues/run-queues.ts';
 
+/** The goals of development mean nothing to users, so they stay in the JSON alone. */
+const withoutGoals =
+  (run: Lab['run']): Lab['run'] =>
+  async (flags, own) => ({ ...(await run(flags, own)), numbers: [] });
+
 export const STRATEGY_LABS: Readonly<Record<string, Lab>> = {
   distribution: {
     summary: 'balance, key movement and lookup time of each strategy, beside other libraries and balancers',
@@ -16,17 +21,20 @@ export const STRATEGY_LABS: Readonly<Record<string, Lab>> = {
       'weights equal, and 1:2:4 in turn',
       'uniform key popularity, and Zipf 1.1',
       'one backend added, one removed',
+      'nginx, HAProxy and Varnish where they are installed, and models of their rings and of Envoy’s',
     ],
-    run: withOutput(runDistribution, distributionTable, distributionPlots),
+    run: withoutGoals(withOutput(runDistribution, distributionTable, distributionPlots)),
   },
   queues: {
     summary: 'latency under each strategy when many isolates see only their own requests, simulated',
     addOptions: addQueuesOptions,
     workloads: [],
-    run: withOutput(
-      (flags, own: QueuesFlags) => runQueues({ ...flags, ...queuesInputs(own) }),
-      queuesTable,
-      queuesPlots,
+    run: withoutGoals(
+      withOutput(
+        (flags, own: QueuesFlags) => runQueues({ ...flags, ...queuesInputs(own) }),
+        queuesTable,
+        queuesPlots,
+      ),
     ),
   },
 };

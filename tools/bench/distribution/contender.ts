@@ -14,6 +14,8 @@ export interface Built {
 
 export interface Contender {
   readonly name: string;
+  /** The product that it imitates, if it is not that product's own code. */
+  readonly modelOf?: string;
   /** Whether a key always goes to the same backend. Only then can keys move. */
   readonly keyed: boolean;
   /** Whether shares follow the weights. Otherwise all backends have the same fair share. */

@@ -1,95 +1,99 @@
 // The plots of the distribution lab.
-import { goalsPlot } from '../report/goals-plot.ts';
 import type { DotPlot, Plot } from '../report/plot.ts';
-import type { DistributionReport, DistributionRow } from './run-distribution.ts';
+import type { DistributionReport } from './run-distribution.ts';
+import { MODEL_NOTE, type ShownRow, shownRows } from './shown-rows.ts';
 
 interface PlotSpec {
   readonly title: string;
   readonly label: string;
   readonly scale: 'linear' | 'log';
   readonly mark?: { readonly value: number; readonly label: string };
-  readonly of: (row: DistributionRow) => number | null;
-  /** Gets the values of two contenders at 200 backends, or at the middle of the measured sizes. */
-  readonly sentence: (own: string, other: string) => string;
+  /** One measure, taken in the same way for every row. Rows without it are left out. */
+  readonly of: (row: ShownRow) => number | undefined;
+  /** Gets the value of a contender at 200 backends, or at the middle of the measured sizes. */
+  readonly sentence: (of: (label: string) => string) => string;
   readonly text: (value: number) => string;
 }
 
+const OWN = 'consistent-hash';
+const OTHER = 'npm hashring';
+const PEAK_LOAD = {
+  label: "busiest backend's traffic, relative to its fair share",
+  scale: 'log',
+  mark: { value: 1, label: 'fair' },
+  text: (value: number) => value.toFixed(2),
+} as const;
+
 const PLOT_SPECS: readonly PlotSpec[] = [
   {
-    title: 'Largest share against the fair one, equal weights',
-    label: 'largest share, of what is fair',
-    scale: 'log',
-    mark: { value: 1, label: 'fair' },
-    of: ({ arcs, uniform }) => (arcs ?? uniform).max,
-    sentence: (own, other) =>
-      `the ring's busiest backend gets ${own} times its share, that of npm hashring ${other}.`,
-    text: (value) => value.toFixed(2),
+    ...PEAK_LOAD,
+    title: 'Peak load on the same uniform keys, equal weights',
+    of: ({ uniform }) => uniform.max,
+    sentence: (of) =>
+      `the busiest gets ${of(OWN)} times its share under ${OWN}, and ${of('rendezvous')} under rendezvous. Sampling noise alone gives ${of('random')}, as under random.`,
   },
   {
-    title: 'The same where some keys are hot (Zipf 1.1)',
-    label: 'largest share, of what is fair',
-    scale: 'log',
-    mark: { value: 1, label: 'fair' },
+    ...PEAK_LOAD,
+    title: 'Peak load computed exactly, for rings and lookup tables',
+    of: ({ arcs }) => arcs?.max,
+    sentence: (of) =>
+      `the busiest owns ${of(OWN)} times its share under ${OWN}, and ${of(OTHER)} under ${OTHER}.`,
+  },
+  {
+    ...PEAK_LOAD,
+    title: 'Peak load with hot keys (Zipf 1.1)',
     of: ({ zipf }) => zipf.max,
-    sentence: (own, other) =>
-      `no ring spreads a hot key: ${own} times the fair share here, ${other} with hashring.`,
-    text: (value) => value.toFixed(1),
+    sentence: (of) =>
+      `hashing does not spread a hot key: the busiest gets ${of(OWN)} times its share under ${OWN}, and ${of(OTHER)} under ${OTHER}.`,
   },
   {
     title: 'Keys that move when one backend leaves',
     label: 'share of the keys',
     scale: 'log',
-    of: ({ onRemove }) => onRemove?.moved ?? null,
-    sentence: (own, other) =>
-      `${own} of the ring's keys move when one leaves, ${other} of hashring's; one part in as many as there are must.`,
+    of: ({ onRemove }) => onRemove?.moved,
+    sentence: (of) => `${of(OWN)} of the keys move under ${OWN}, and ${of(OTHER)} under ${OTHER}.`,
     text: (value) => `${(100 * value).toFixed(2)} %`,
   },
   {
-    title: 'Time of a pick',
+    title: 'Lookup time',
     label: 'ns',
     scale: 'log',
     of: ({ pickNs }) => pickNs,
-    sentence: (own, other) => `a pick from the ring takes ${own}, from hashring ${other}.`,
+    sentence: (of) => `a lookup takes ${of(OWN)} under ${OWN}, and ${of(OTHER)} under ${OTHER}.`,
     text: (value) => `${value.toFixed(0)} ns`,
   },
 ];
 
-const OWN = 'consistent-hash';
-const OTHER = /hashring/;
-
-function plotOf(rows: readonly DistributionRow[], spec: PlotSpec): DotPlot {
-  const { title, label, scale, mark, of } = spec;
+function plotOf(
+  all: readonly ShownRow[],
+  { title, label, scale, mark, of, sentence, text }: PlotSpec,
+): DotPlot {
+  const rows = all.filter((row) => of(row) !== undefined);
   const sizes = [...new Set(rows.map(({ backends }) => backends))];
-  const contenders = [...new Set(rows.map(({ contender }) => contender))];
-  const find = (contender: string, size: number | undefined) =>
-    rows.find((row) => row.contender === contender && row.backends === size);
-  const size = sizes.includes(200) ? 200 : sizes[Math.floor(sizes.length / 2)];
-  const other = contenders.find((name) => OTHER.test(name));
-  const valueText = (name: string | undefined) => {
-    const row = name === undefined ? undefined : find(name, size);
-    const value = row && of(row);
-    return value === undefined || value === null ? 'unknown' : spec.text(value);
+  const valueAt = (name: string, size: number | undefined) => {
+    const found = rows.find((row) => row.label === name && row.backends === size);
+    return (found && of(found)) ?? null;
   };
+  const size = sizes.includes(200) ? 200 : sizes[Math.floor(sizes.length / 2)];
+  const valueText = (name: string) => {
+    const value = valueAt(name, size);
+    return value === null ? 'unknown' : text(value);
+  };
+  const note = rows.some(({ modelOf }) => modelOf) ? ` ${MODEL_NOTE}` : '';
   return {
     kind: 'dots',
     title,
-    sentence: `With ${size} backends, ${spec.sentence(valueText(OWN), valueText(other))}`,
+    sentence: `With ${size} backends, ${sentence(valueText)}${note}`,
     axis: mark ? { label, scale, mark } : { label, scale },
     series: sizes.map((count) => `${count} backends`),
-    rows: contenders
-      .map((contender) => ({
-        label: contender,
-        values: sizes.map((count) => {
-          const row = find(contender, count);
-          return row ? of(row) : null;
-        }),
-      }))
-      .filter(({ values }) => values.some((value) => value !== null)),
+    rows: [...new Set(rows.map((row) => row.label))].map((name) => ({
+      label: name,
+      values: sizes.map((count) => valueAt(name, count)),
+    })),
   };
 }
 
-export function distributionPlots({ rows, numbers }: DistributionReport): Plot[] {
-  const equal = rows.filter(({ weights }) => weights === 'equal');
-  const goals = goalsPlot('Distribution', numbers);
-  return [...PLOT_SPECS.map((spec) => plotOf(equal, spec)), ...(goals ? [goals] : [])];
+export function distributionPlots(report: DistributionReport): Plot[] {
+  const equal = shownRows(report).filter(({ weights }) => weights === 'equal');
+  return PLOT_SPECS.map((spec) => plotOf(equal, spec));
 }

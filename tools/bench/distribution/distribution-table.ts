@@ -1,60 +1,71 @@
-// The distribution report as text: a table for each size and weight pattern, and the figures with their goals.
+// The distribution report as text: for each size and weight pattern, a table of balance and movement, and one of cost.
 
 import { bytesText } from '../report/number-row.ts';
-import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
-import type { DistributionReport, DistributionRow } from './run-distribution.ts';
+import { environmentText, tableOf } from '../report/numbers-table.ts';
+import { reportText } from '../report/terminal-text.ts';
+import type { DistributionReport } from './run-distribution.ts';
+import { MODEL_NOTE, type ShownRow, shownRows } from './shown-rows.ts';
 
-const percent = (ratio: number): string => `${(100 * ratio).toFixed(2)}%`;
+const percent = (ratio: number): string => `${(100 * ratio).toFixed(2)} %`;
 
-function distributionRow(row: DistributionRow): string[] {
+const BALANCE_HEAD = [
+  'strategy',
+  'peak load,\nuniform',
+  'peak load,\nZipf',
+  'peak load,\nexact',
+  'keys moved\non add',
+  'keys moved\non remove',
+  'excess\nmoves',
+];
+
+const balanceRow = ({ label, uniform, zipf, arcs, onAdd, onRemove }: ShownRow): string[] => [
+  label,
+  uniform.max.toFixed(3),
+  zipf.max.toFixed(2),
+  arcs ? arcs.max.toFixed(3) : '–',
+  onAdd ? percent(onAdd.moved) : '–',
+  onRemove ? percent(onRemove.moved) : '–',
+  onAdd && onRemove ? percent(Math.max(onAdd.needless, onRemove.needless)) : '–',
+];
+
+function costRows({ label, pickNs, buildMs, memoryBytes }: ShownRow): string[][] {
+  if (pickNs === undefined || buildMs === undefined || memoryBytes === undefined) return [];
   return [
-    row.contender,
-    row.arcs ? row.arcs.max.toFixed(3) : '–',
-    row.arcs ? percent(row.arcs.deviation) : '–',
-    row.uniform.max.toFixed(3),
-    row.zipf.max.toFixed(2),
-    row.onAdd ? percent(row.onAdd.moved) : '–',
-    row.onRemove ? percent(row.onRemove.moved) : '–',
-    row.onAdd && row.onRemove ? percent(Math.max(row.onAdd.needless, row.onRemove.needless)) : '–',
-    row.buildMs.toFixed(row.buildMs < 10 ? 2 : 0),
-    bytesText(row.memoryBytes),
-    row.pickNs.toFixed(0),
-    `${(row.picksPerSecond / 1e6).toFixed(2)} M`,
+    [label, `${pickNs.toFixed(0)} ns`, `${buildMs.toFixed(buildMs < 10 ? 2 : 0)} ms`, bytesText(memoryBytes)],
   ];
 }
 
-const titleOf = ({ backends, weights }: DistributionRow): string =>
-  `${backends} backends, weights ${weights}`;
+const titleOf = ({ backends, weights }: ShownRow): string => `${backends} backends, weights ${weights}`;
 
-const HEAD = [
-  'strategy',
-  'max/fair, arcs',
-  'deviation',
-  'max/fair, keys',
-  'max/fair, Zipf',
-  'moved on add',
-  'on remove',
-  'of it needless',
-  'build ms',
-  'memory',
-  'ns/pick',
-  'picks/s',
-];
-
-export function distributionTable({ environment, keys, rows, numbers }: DistributionReport): string {
+export function distributionTable(report: DistributionReport): string {
+  const { environment, keys, programs } = report;
+  const rows = shownRows(report);
   const parts = [
-    `Distribution: ${keys.count} keys of ${keys.length} characters; a share is given against the backend's fair share.`,
+    `Distribution: ${keys.count} keys of ${keys.length} characters.`,
     environmentText(environment),
   ];
   for (const title of new Set(rows.map(titleOf))) {
     const group = rows.filter((row) => titleOf(row) === title);
-    const ideal = group.find(({ onAdd }) => onAdd !== null);
+    const ideal = group.find(({ onAdd }) => onAdd);
     const best =
       ideal?.onAdd && ideal.onRemove
-        ? ` (at best ${percent(ideal.onAdd.ideal)} of the keys move on add, ${percent(ideal.onRemove.ideal)} on remove)`
+        ? ` (ideally ${percent(ideal.onAdd.ideal)} of the keys move on add, ${percent(ideal.onRemove.ideal)} on remove)`
         : '';
-    parts.push(`\n${title}${best}`, tableOf(HEAD, group.map(distributionRow)));
+    parts.push(
+      `\n${title}${best}`,
+      tableOf(BALANCE_HEAD, group.map(balanceRow)),
+      tableOf(['strategy', 'lookup time', 'build time', 'memory'], group.flatMap(costRows)),
+    );
   }
-  parts.push('', numbersTable(numbers));
-  return parts.join('\n');
+  return reportText([
+    ...parts,
+    "\npeak load: the busiest backend's traffic relative to its fair share. Compare only within a column.",
+    '  uniform: each key is requested once. This includes sampling noise, which the row of random shows.',
+    `  Zipf: the same keys, some of them hot (exponent ${keys.zipfExponent}).`,
+    '  exact: computed from the ring or lookup table, without sampling noise.',
+    'excess moves: keys that move between two backends, neither of which was added or removed.',
+    'A row with a version is the installed program, of which only the balance is measured.',
+    MODEL_NOTE,
+    ...programs.skipped.map(({ name, reason }) => `${name} is not measured: ${reason}.`),
+  ]);
 }

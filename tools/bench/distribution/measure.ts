@@ -12,6 +12,13 @@ export interface Spread {
   readonly deviation: number;
 }
 
+export interface Traffic {
+  readonly keys: readonly string[];
+  /** The popularity of each key, with the sum 1. */
+  readonly even: Float64Array;
+  readonly skewed: Float64Array;
+}
+
 /** The backend of each key, or of each request if keys are not pinned. */
 export function ownersOf(built: Built, keys: readonly string[]): Uint32Array {
   const owners = new Uint32Array(keys.length);
@@ -27,7 +34,7 @@ export function loadOf(owners: Uint32Array, backendCount: number, popularity: Fl
 }
 
 export function spreadOf(
-  contender: Contender,
+  contender: Pick<Contender, 'weighted'>,
   backends: readonly WeightedBackend[],
   shares: readonly number[],
 ): Spread {

@@ -1,4 +1,4 @@
-// Rings as other load balancers describe them: points in proportion to the weight, each owning the arc before it.
+// Models of other load balancers' rings: points in proportion to the weight, each owning the arc before it.
 // They use our hash and our sort, so that only the number of points differs. The timings are therefore those of our
 // code.
 import { bucketBits, bucketIndex, bucketSort } from '../../../core/sharding/bucket-sort.ts';
@@ -31,8 +31,13 @@ function plainRing(backends: readonly WeightedBackend[], points: readonly number
   return { locate, pick: locate, shares: () => arcShares(positions, owners, backends.length) };
 }
 
-const ring = (name: string, pointsOf: (backends: readonly WeightedBackend[]) => number[]): Contender => ({
-  name,
+const ring = (
+  modelOf: string,
+  points: string,
+  pointsOf: (backends: readonly WeightedBackend[]) => number[],
+): Contender => ({
+  name: `${modelOf}: ${points}`,
+  modelOf,
   keyed: true,
   weighted: true,
   build: (backends) => plainRing(backends, pointsOf(backends)),
@@ -59,8 +64,8 @@ function envoyPoints(backends: readonly WeightedBackend[]): number[] {
 }
 
 export const PLAIN_RINGS: readonly Contender[] = [
-  ring('nginx: 160 points/weight', perWeight(160)),
-  ring('Varnish: 67 points/weight', perWeight(67)),
-  ring('HAProxy: 16 points/weight', perWeight(16)),
-  ring('Envoy: 1,024 points in all', envoyPoints),
+  ring('nginx', '160 points/weight', perWeight(160)),
+  ring('Varnish', '67 points/weight', perWeight(67)),
+  ring('HAProxy', '16 points/weight', perWeight(16)),
+  ring('Envoy', '1,024 points in all', envoyPoints),
 ];

@@ -1,4 +1,4 @@
-// The distribution lab: every strategy, next to npm packages and the published settings of other load balancers, for
+// The distribution lab: every strategy, next to npm packages, other load balancers and models of them, for
 // various sizes, weights and key popularities.
 
 import { seededRandom } from '../../../core/random.ts';
@@ -23,15 +23,19 @@ import {
   pickNs,
   type Spread,
   spreadOf,
+  type Traffic,
   weigh,
 } from './measure.ts';
 import { consistentHashPackage, hashringPackage, NPM_PACKAGES } from './npm-packages.ts';
 import { measureNumbers } from './numbers.ts';
 import { OWN_STRATEGIES } from './own-strategies.ts';
 import { PLAIN_RINGS } from './plain-rings.ts';
+import type { Programs } from './real-programs.ts';
 
 export interface DistributionRow {
   readonly contender: string;
+  /** The product whose ring this row imitates with Roundel's code; null if the contender's own code ran. */
+  readonly modelOf: string | null;
   readonly backends: number;
   readonly weights: WeightPattern;
   /** Computed from the exact arcs, if there is a ring to measure. */
@@ -55,6 +59,8 @@ export interface DistributionRow {
 export interface DistributionReport extends LabReport<'distribution'> {
   readonly keys: { readonly count: number; readonly length: number; readonly zipfExponent: number };
   readonly rows: readonly DistributionRow[];
+  /** The installed load balancers, measured with the same keys. */
+  readonly programs: Programs;
 }
 
 const BACKENDS = [10, 50, 200, 1000] as const;
@@ -69,11 +75,9 @@ const CONTENDERS: readonly Contender[] = [
   ...PLAIN_RINGS,
 ];
 
-interface Traffic {
-  readonly keys: readonly string[];
-  /** The popularity of each key, with the sum 1. */
-  readonly even: Float64Array;
-  readonly skewed: Float64Array;
+export function trafficFor({ quick, seed }: Pick<LabOptions, 'quick' | 'seed'>): Traffic {
+  const keys = makeKeys(quick ? KEYS_QUICK : KEYS, seededRandom(seed));
+  return { keys, even: zipf(keys.length, 0), skewed: zipf(keys.length, ZIPF_EXPONENT) };
 }
 
 function measureRow(
@@ -95,6 +99,7 @@ function measureRow(
   const ns = pickNs(built, keys, quick ? 30 : 150);
   return {
     contender: contender.name,
+    modelOf: contender.modelOf ?? null,
     backends,
     weights,
     arcs: built.shares ? spreadOf(contender, pool, built.shares()) : null,
@@ -115,8 +120,7 @@ export function measureRows(
   sizes: readonly number[],
   contenders: readonly Contender[] = CONTENDERS,
 ): DistributionRow[] {
-  const keys = makeKeys(options.quick ? KEYS_QUICK : KEYS, seededRandom(options.seed));
-  const traffic = { keys, even: zipf(keys.length, 0), skewed: zipf(keys.length, ZIPF_EXPONENT) };
+  const traffic = trafficFor(options);
   const rows: DistributionRow[] = [];
   for (const backends of sizes) {
     for (const weights of Object.keys(WEIGHT_PATTERNS) as WeightPattern[]) {
@@ -130,15 +134,20 @@ export function measureRows(
 }
 
 /** A quick run uses an eighth of the keys and fewer repetitions. It takes about 20 s instead of two minutes. */
-export function runDistribution(options: LabOptions): DistributionReport {
+export async function runDistribution(options: LabOptions): Promise<DistributionReport> {
   const rows = measureRows(options, BACKENDS);
-  options.progress('distribution: numbers to reach');
+  options.progress('distribution: further figures for the JSON');
+  const numbers = measureNumbers(options);
+  // Loaded last: it handles signals to end its children, and a handler would make Ctrl-C wait for the loops above.
+  const { measurePrograms } = await import('./real-programs.ts');
+  const programs = await measurePrograms(BACKENDS, trafficFor(options), options.progress);
   const { quick, seed } = options;
   return {
     lab: 'distribution',
     environment: describeEnvironment({ seed, quick }, NPM_PACKAGES),
     keys: { count: quick ? KEYS_QUICK : KEYS, length: KEY_LENGTH, zipfExponent: ZIPF_EXPONENT },
     rows,
-    numbers: measureNumbers(options),
+    programs,
+    numbers,
   };
 }

@@ -1,6 +1,9 @@
 // Records the figures of a simulated run: latency and its confidence interval, failed requests, the load of the busiest
 // backend, and the share of traffic that degraded backends received.
+import { BATCHES, halfWidth } from './confidence.ts';
 import { SERVICE_MS } from './workloads.ts';
+
+export type Quantile = 'p50' | 'p99' | 'p999';
 
 export interface Measures {
   /** How many requests counted. */
@@ -11,6 +14,11 @@ export interface Measures {
   readonly p999: number;
   /** The relative half-width of the p99's 95 % confidence interval. Null if there was only one episode. */
   readonly p99Within: number | null;
+  /**
+   * Null unless the run ended before its queues reached a steady state. Then the quantiles above describe only this
+   * run, `p99Within` says nothing about their true values, and these are at least as given here.
+   */
+  readonly lowerBounds: Readonly<Record<Quantile, number>> | null;
   /**
    * False if the busiest backend received more than its capacity, beyond chance. Latency then grows with the length of
    * the run.
@@ -39,16 +47,21 @@ export interface MeasurementOptions {
   readonly mayRefuse: boolean;
 }
 
-/** A run has this many batches. The variation between them gives the confidence interval of its p99. */
-export const BATCHES = 10;
-/** Student's t for BATCHES − 1 degrees of freedom, two-sided, 95 %. */
-const T = 2.262;
-/** In standard deviations: by chance, the busiest of some hundred backends is this far above its long-term load. */
-const SIGMAS = 3;
+/** In standard deviations: chance does not put the busiest of some hundred backends this far above its load. */
+const SIGMAS = 4;
 
 /** The q-quantile of sorted values, by nearest rank. */
 const quantileOf = (sorted: Float64Array, q: number): number =>
   sorted[Math.ceil(q * sorted.length) - 1] ?? Number.NaN;
+
+interface Estimate {
+  /** In mean service times. */
+  readonly value: number;
+  readonly within: number | null;
+}
+
+/** By chance, even a short run can exceed the true value. The interval is taken on a log scale, to stay above 0. */
+const lowerEnd = ({ value, within }: Estimate): number => value * Math.exp(-(within ?? 0));
 
 export class MeasurementRecorder {
   readonly #options: MeasurementOptions;
@@ -118,15 +131,20 @@ export class MeasurementRecorder {
     if (backend < degraded) this.#toDegraded++;
   }
 
-  /** See `Measures`. O(n log n). */
-  p99Within(): number | null {
-    if (this.#ends.length < BATCHES) return null;
-    const parts = this.#ends.map((end, i) =>
-      quantileOf(this.#latencies.slice(this.#ends[i - 1] ?? 0, end).sort(), 0.99),
-    );
-    const mean = parts.reduce((sum, part) => sum + part, 0) / parts.length;
-    const squares = parts.reduce((sum, part) => sum + (part - mean) ** 2, 0);
-    return (T * Math.sqrt(squares / (parts.length - 1) / parts.length)) / mean;
+  /** The p99 so far and its `p99Within`; see `Measures`. O(n log n). */
+  p99(): Estimate {
+    return this.#estimator()(0.99);
+  }
+
+  #estimator(): (q: number) => Estimate {
+    const sorted = (from: number, to: number) => this.#latencies.slice(from, to).sort();
+    const all = sorted(0, this.#good);
+    const batches = this.#ends.map((end, i) => sorted(this.#ends[i - 1] ?? 0, end));
+    return (q) => {
+      const whole = quantileOf(all, q);
+      const parts = batches.map((batch) => quantileOf(batch, q));
+      return { value: whole / SERVICE_MS, within: parts.length < BATCHES ? null : halfWidth(whole, parts) };
+    };
   }
 
   /** See `Measures`. O(backends). */
@@ -138,18 +156,19 @@ export class MeasurementRecorder {
     return (busiest / this.#ms) * (1 - SIGMAS * deviation) < 1;
   }
 
-  /** Ends the measuring. Do not call anything else afterwards. O(n log n). */
-  result(): Measures {
+  /** @param isSteady false if the run was too short for its queues. O(n log n). */
+  result(isSteady: boolean): Measures {
     const { backends, degraded, mayRefuse } = this.#options;
-    const p99Within = this.p99Within();
-    const sorted = this.#latencies.subarray(0, this.#good).sort();
+    const estimate = this.#estimator();
+    const [p50, p99, p999] = [estimate(0.5), estimate(0.99), estimate(0.999)];
     const requests = this.#good + this.#failures;
     return {
       requests,
-      p50: quantileOf(sorted, 0.5) / SERVICE_MS,
-      p99: quantileOf(sorted, 0.99) / SERVICE_MS,
-      p999: quantileOf(sorted, 0.999) / SERVICE_MS,
-      p99Within,
+      p50: p50.value,
+      p99: p99.value,
+      p999: p999.value,
+      p99Within: p99.within,
+      lowerBounds: isSteady ? null : { p50: lowerEnd(p50), p99: lowerEnd(p99), p999: lowerEnd(p999) },
       isStable: this.isStable(),
       failureRatio: this.#failures / Math.max(1, requests),
       busiest: this.#busiest() / this.#ms,

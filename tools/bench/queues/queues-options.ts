@@ -35,7 +35,7 @@ export function addQueuesOptions(command: Command): void {
     )
     .option(
       '--dispatchers <list>',
-      `number of isolates, each seeing only its own requests (default: ${DISPATCHERS.join()})`,
+      `numbers of isolates, each seeing only its own requests (default: ${DISPATCHERS.join()})`,
       numberList(1, 10_000, true),
     )
     .option(
@@ -46,7 +46,7 @@ export function addQueuesOptions(command: Command): void {
     .option('--backends <count>', `default: ${BACKENDS}`, (text) => numberWithin(text, 2, 10_000, true))
     .option(
       '--requests <count>',
-      `requests per run (default: until p99 is known to ${100 * P99_PRECISION} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
+      `requests per run (default: until p99 is known to ${Math.round(100 * P99_PRECISION)} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
       (text) => numberWithin(text, 1_000, 100_000_000, true),
     )
     .option(

@@ -1,8 +1,10 @@
 // The plots of the queues lab.
 import type { DotPlot, LinePlot, Plot } from '../report/plot.ts';
 import { JOIN_SHORTEST } from './contenders.ts';
+import type { Quantile } from './measuring.ts';
 import type { QueuesRow } from './queues-numbers.ts';
 import type { QueuesReport } from './run-queues.ts';
+import { SERVICE_MS } from './workloads.ts';
 
 /** The strategies in the plot over load: one of each kind, in the order of the series' colours and shapes. */
 const TYPICAL = [
@@ -14,10 +16,11 @@ const TYPICAL = [
   JOIN_SHORTEST,
 ];
 
-const times = (value: number): string => value.toFixed(value < 10 ? 1 : 0);
+/** In milliseconds; the lower bound if the run was too short. */
+const latency = (row: QueuesRow, q: Quantile): number => (row.lowerBounds ?? row)[q] * SERVICE_MS;
+const latencyText = (row: QueuesRow, q: Quantile): string =>
+  `${row.lowerBounds ? 'at least ' : ''}${latency(row, q).toFixed(0)} ms`;
 const isolates = (count: number): string => (count === 1 ? '1 isolate' : `${count} isolates`);
-
-type Quantile = 'p99' | 'p999';
 
 /** The row with the shortest waits among the product's strategies. */
 function best(rows: readonly QueuesRow[], q: Quantile): QueuesRow | undefined {
@@ -39,29 +42,47 @@ function leftOut(rows: readonly QueuesRow[]): string {
 }
 
 /** How exactly the drawn values are known. */
-function knownTo(rows: readonly QueuesRow[]): string {
-  const worst = Math.max(0, ...rows.map(({ isStable, p99Within }) => (isStable ? (p99Within ?? 0) : 0)));
-  return worst > 0 ? ` Each p99 is known to ± ${(100 * worst).toFixed(0)} % or better.` : '';
+function knownTo(rows: readonly QueuesRow[], q: Quantile): string {
+  const drawn = rows.filter(({ isStable }) => isStable);
+  const worst = Math.max(
+    0,
+    ...drawn.map(({ lowerBounds, p99Within }) => (lowerBounds ? 0 : (p99Within ?? 0))),
+  );
+  const hasBounds = drawn.some(({ lowerBounds }) => lowerBounds);
+  const bounds = hasBounds
+    ? ' A hollow point is a lower bound: its run was too short to reach a steady state.'
+    : '';
+  if (worst === 0 || q !== 'p99') return bounds;
+  return `${bounds} Each ${hasBounds ? 'other ' : ''}p99 is known to ± ${Math.ceil(100 * worst)} % or better.`;
 }
 
-function byDispatchers(
-  rows: readonly QueuesRow[],
-  { title, label, of }: { title: string; label: string; of: (row: QueuesRow) => number | null },
-): DotPlot {
+interface Measure {
+  readonly title: string;
+  readonly label: string;
+  readonly of: (row: QueuesRow) => number | null;
+  readonly isLatency?: boolean;
+}
+
+function byDispatchers(rows: readonly QueuesRow[], { title, label, of, isLatency }: Measure): DotPlot {
   const counts = [...new Set(rows.map(({ dispatchers }) => dispatchers))].slice(0, 4);
   const strategies = [...new Set(rows.map(({ strategy }) => strategy))];
-  const values = (strategy: string) =>
-    counts.map((count) => {
-      const row = rows.find((one) => one.strategy === strategy && one.dispatchers === count);
-      return row ? of(row) : null;
-    });
+  const plotted = (strategy: string) => {
+    const own = counts.map((count) =>
+      rows.find((row) => row.strategy === strategy && row.dispatchers === count),
+    );
+    return {
+      label: strategy,
+      values: own.map((row) => (row ? of(row) : null)),
+      areLowerBounds: own.map((row) => Boolean(isLatency && row?.lowerBounds)),
+    };
+  };
   return {
     kind: 'dots',
     title,
     sentence: '',
     axis: { label, scale: 'log' },
     series: counts.map(isolates),
-    rows: strategies.map((strategy) => ({ label: strategy, values: values(strategy) })),
+    rows: strategies.map(plotted),
   };
 }
 
@@ -77,7 +98,7 @@ function overLoads(rows: readonly QueuesRow[], workload: string, dispatchers: nu
     name,
     points: stable
       .filter(({ strategy }) => strategy === name)
-      .map((row) => [row.load, row.p99] as const)
+      .map((row) => [row.load, latency(row, 'p99'), row.lowerBounds !== null] as const)
       .sort(([a], [b]) => a - b),
   }));
   if (!series.some(({ points }) => points.length > 1)) return null;
@@ -90,14 +111,14 @@ function overLoads(rows: readonly QueuesRow[], workload: string, dispatchers: nu
     title: `${workload}: p99 by load, ${isolates(dispatchers)}`,
     sentence:
       (leader
-        ? `At load ${at}, ${leader.strategy} keeps 99 % of the requests within ${times(leader.p99)} service times${chance ? `, random within ${times(chance.p99)}` : ''}.`
+        ? `At load ${at}, ${leader.strategy} has a p99 of ${latencyText(leader, 'p99')}${chance && chance !== leader ? `, random of ${latencyText(chance, 'p99')}` : ''}.`
         : `At load ${at}, latency grows without bound under all.`) +
       (stable.length < shown.length
         ? ' Points are missing where a backend is overloaded: latency grows without bound.'
         : '') +
-      knownTo(shown),
+      knownTo(shown, 'p99'),
     x: { label: 'load of all backends', scale: 'linear', fitsData: true },
-    y: { label: 'p99, mean service times', scale: 'log' },
+    y: { label: 'p99, ms', scale: 'log' },
     series,
   };
 }
@@ -106,8 +127,9 @@ function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number,
   const name = q === 'p99' ? 'p99' : 'p99.9';
   const plot = byDispatchers(rows, {
     title: `${workload}: ${name} by number of isolates, load ${load}`,
-    label: `${name}, mean service times`,
-    of: (row) => (row.isStable ? row[q] : null),
+    label: `${name}, ms`,
+    of: (row) => (row.isStable ? latency(row, q) : null),
+    isLatency: true,
   });
   const [few, many] = [Math.min, Math.max].map((pick) => pick(...rows.map(({ dispatchers }) => dispatchers)));
   const alone = best(
@@ -117,9 +139,9 @@ function latencyPlot(rows: readonly QueuesRow[], workload: string, load: number,
   const same = rows.find((row) => row.strategy === alone?.strategy && row.dispatchers === many);
   const sentence =
     alone && same && few !== many
-      ? `${alone.strategy} has a ${name} of ${times(alone[q])} with ${isolates(few ?? 1)} and ${same.isStable ? `of ${times(same[q])}` : 'unbounded latency'} with ${isolates(many ?? 1)} that see only their own requests.`
+      ? `${alone.strategy} has a ${name} of ${latencyText(alone, q)} with ${isolates(few ?? 1)} and ${same.isStable ? `of ${latencyText(same, q)}` : 'unbounded latency'} with ${isolates(many ?? 1)} that see only their own requests.`
       : `What ${name} is under each strategy.`;
-  return { ...plot, sentence: sentence + leftOut(rows) + (q === 'p99' ? knownTo(rows) : '') };
+  return { ...plot, sentence: sentence + leftOut(rows) + knownTo(rows, q) };
 }
 
 function degradedPlot(rows: readonly QueuesRow[], workload: string, load: number): DotPlot {

@@ -1,6 +1,6 @@
 // Decides how long a run is. The nearer the load is to 1, the longer queues depend on their past. At high loads, a
 // run with a fixed number of requests would mostly show how it began.
-import { BATCHES } from './measuring.ts';
+import { BATCHES, relaxationServices } from './confidence.ts';
 
 export interface RunLength {
   /** The number of requests before measurement begins. */
@@ -20,17 +20,13 @@ const REQUESTS_MAX = 3_000_000;
 const BATCH_MIN = 20_000;
 const EPISODES = 10;
 
-/** The relaxation time of M/M/1, (1 − √ρ)⁻² services, as a number of requests to all backends. */
-const relaxationRequests = (load: number, backends: number): number =>
-  (load * backends) / (1 - Math.sqrt(load)) ** 2;
-
 /** @param requests the exact number, of which the first fifth does not count; null to run until p99 is known */
 export function runLength(load: number, backends: number, requests: number | null): RunLength {
   if (requests !== null) {
     const batch = Math.round((0.8 * requests) / BATCHES);
     return { warmUp: requests - BATCHES * batch, batch, most: BATCHES * batch, stories: 1 };
   }
-  const relaxation = relaxationRequests(load, backends);
+  const relaxation = load * backends * relaxationServices(load);
   return {
     warmUp: Math.round(Math.min(REQUESTS_MAX / 2, 3 * relaxation)),
     batch: Math.round(Math.min(REQUESTS_MAX / BATCHES, Math.max(BATCH_MIN, relaxation))),

@@ -4,10 +4,11 @@
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { PriorityHeap } from '../support/priority-heap.ts';
 import { afterSimulatedRefusal, type RefusedRequest, ROUND_TRIP_MS } from './after-simulated-refusal.ts';
+import { BATCHES, reachesSteadyState } from './confidence.ts';
 import { type Contender, JOIN_SHORTEST } from './contenders.ts';
 import { type Clock, createDispatchers } from './dispatchers.ts';
 import { createHealthStatuses } from './health-statuses.ts';
-import { BATCHES, MeasurementRecorder, type Measures } from './measuring.ts';
+import { MeasurementRecorder, type Measures } from './measuring.ts';
 import type { RunLength } from './run-length.ts';
 import { type Service, SimulatedBackends } from './simulated-backends.ts';
 import { capacityOf, degradedCount, SERVICE_MS, type Workload } from './workloads.ts';
@@ -26,7 +27,7 @@ export interface QueueRun {
 }
 
 /** The p99 is exact enough when it is known to this fraction. */
-export const P99_PRECISION = 0.05;
+export const P99_PRECISION = 0.07;
 
 /** The same run always gives the same figures. */
 export function simulateQueues(run: QueueRun): Measures {
@@ -40,13 +41,17 @@ export function simulateQueues(run: QueueRun): Measures {
     isEpisode: workload.untilMs !== null,
     mayRefuse: run.refuseFrom !== null,
   });
-  if (workload.untilMs === null) runUntilPrecise(run, recorder);
-  else runEpisodes(run, workload.untilMs, recorder);
-  return recorder.result();
+  if (workload.untilMs === null) return recorder.result(runUntilPrecise(run, recorder));
+  runEpisodes(run, workload.untilMs, recorder);
+  return recorder.result(true);
 }
 
-/** Makes the run longer until p99 is exact enough, cannot become so, or would take too long. */
-function runUntilPrecise(run: QueueRun, recorder: MeasurementRecorder): void {
+/**
+ * Makes the run longer until p99 is exact enough, cannot become so, or would take too long. Returns whether it has
+ * reached a steady state.
+ */
+function runUntilPrecise(run: QueueRun, recorder: MeasurementRecorder): boolean {
+  const { load, backends } = run;
   const { warmUp, batch, most } = run.length;
   const world = createWorld(run, run.seed, recorder);
   world.runArrivals(warmUp);
@@ -56,8 +61,10 @@ function runUntilPrecise(run: QueueRun, recorder: MeasurementRecorder): void {
       world.runArrivals(size);
       recorder.endBatch(world.nowMs());
     }
-    const isEnough = 2 * size * BATCHES > most || !recorder.isStable();
-    if (isEnough || (recorder.p99Within() ?? 0) <= P99_PRECISION) return;
+    if (!recorder.isStable()) return false;
+    const { value, within } = recorder.p99();
+    const isSteady = reachesSteadyState({ load, backends, warmUp, batch: size }, value);
+    if (2 * size * BATCHES > most || (isSteady && (within ?? 0) <= P99_PRECISION)) return isSteady;
     recorder.mergeBatches();
   }
 }

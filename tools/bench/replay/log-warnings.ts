@@ -179,11 +179,17 @@ export class LogReview {
   }
 
   *#ofPools(): Generator<readonly [code: string, message: string]> {
-    const used = Object.entries(this.#configs[0].pools).filter(([name]) => this.#requestsByPool.has(name));
+    const used = this.#configs
+      .flatMap(({ pools }) => Object.entries(pools))
+      .filter(([name]) => this.#requestsByPool.has(name));
     const pools = (test: (pool: Config['pools'][string], requests: number) => boolean) =>
-      listed(
-        used.filter(([name, pool]) => test(pool, this.#requestsByPool.get(name) ?? 0)).map(([name]) => name),
-      );
+      listed([
+        ...new Set(
+          used
+            .filter(([name, pool]) => test(pool, this.#requestsByPool.get(name) ?? 0))
+            .map(([name]) => name),
+        ),
+      ]);
     const few = pools(
       ({ backends: { length } }, requests) => length > 1 && requests < REQUESTS_PER_BACKEND_MIN * length,
     );

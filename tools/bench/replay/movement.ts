@@ -4,14 +4,17 @@ import type { Destination } from './router.ts';
 
 export interface Movement {
   readonly pool: string;
-  /** The distinct keys that either configuration always sends to the same backend. */
+  /** The distinct keys that have a fixed backend in both configurations. */
   readonly keys: number;
-  /** The fraction of these keys that move, from 0 to 1, determined by their first request. */
-  readonly keysMovedRatio: number;
+  /** The fraction of these keys that move, from 0 to 1, determined by their first request. Null without keys. */
+  readonly keysMovedRatio: number | null;
   readonly requests: number;
-  readonly requestsMovedRatio: number;
+  readonly requestsMovedRatio: number | null;
   /** Requests for which chance decides in at least one of the configurations. */
   readonly unpinned: number;
+  /** Those of them that have a fixed backend in the other, and the fraction that reaches another in this replay. */
+  readonly pinnedInOne: number;
+  readonly pinnedInOneMovedRatio: number | null;
 }
 
 interface Counted {
@@ -20,7 +23,11 @@ interface Counted {
   requests: number;
   requestsMoved: number;
   unpinned: number;
+  pinnedInOne: number;
+  pinnedInOneMoved: number;
 }
+
+const ratio = (part: number, whole: number): number | null => (whole === 0 ? null : part / whole);
 
 export function movements() {
   const pools = new Map<string, Counted>();
@@ -28,14 +35,28 @@ export function movements() {
     add(before: Destination, after: Destination | null): void {
       let counted = pools.get(before.pool);
       if (!counted) {
-        counted = { keys: new Set(), keysMoved: 0, requests: 0, requestsMoved: 0, unpinned: 0 };
+        counted = {
+          keys: new Set(),
+          keysMoved: 0,
+          requests: 0,
+          requestsMoved: 0,
+          unpinned: 0,
+          pinnedInOne: 0,
+          pinnedInOneMoved: 0,
+        };
         pools.set(before.pool, counted);
       }
-      if (!before.isPinned || after?.isPinned === false) {
+      const moved = Number(after === null || after.pool !== before.pool || after.home !== before.home);
+      // A request that reaches no pool does so every time.
+      const isPinnedAfter = after?.isPinned ?? true;
+      if (!before.isPinned || !isPinnedAfter) {
         counted.unpinned++;
+        if (before.isPinned || isPinnedAfter) {
+          counted.pinnedInOne++;
+          counted.pinnedInOneMoved += moved;
+        }
         return;
       }
-      const moved = Number(after === null || after.pool !== before.pool || after.home !== before.home);
       counted.requests++;
       counted.requestsMoved += moved;
       if (counted.keys.has(before.key)) return;
@@ -43,13 +64,15 @@ export function movements() {
       counted.keysMoved += moved;
     },
     result(): Movement[] {
-      return [...pools].map(([pool, { keys, keysMoved, requests, requestsMoved, unpinned }]) => ({
+      return [...pools].map(([pool, counted]) => ({
         pool,
-        keys: keys.size,
-        keysMovedRatio: keysMoved / Math.max(1, keys.size),
-        requests,
-        requestsMovedRatio: requestsMoved / Math.max(1, requests),
-        unpinned,
+        keys: counted.keys.size,
+        keysMovedRatio: ratio(counted.keysMoved, counted.keys.size),
+        requests: counted.requests,
+        requestsMovedRatio: ratio(counted.requestsMoved, counted.requests),
+        unpinned: counted.unpinned,
+        pinnedInOne: counted.pinnedInOne,
+        pinnedInOneMovedRatio: ratio(counted.pinnedInOneMoved, counted.pinnedInOne),
       }));
     },
   };

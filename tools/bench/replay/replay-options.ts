@@ -41,7 +41,7 @@ export function addLogOptions(command: Command): Command {
 export function addReplayOptions(command: Command): void {
   command.option('--config <file>', 'the configuration to replay the log against');
   addLogOptions(command)
-    .option('--against <file>', 'a second configuration: shows how many keys would move')
+    .option('--against <file>', 'a proposed configuration: shows both side by side, and what would move')
     .option(
       '--capacity <list>',
       `cache sizes, as shares of the log's distinct bytes (default: ${DEFAULT_CAPACITIES})`,

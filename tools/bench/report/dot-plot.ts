@@ -2,6 +2,7 @@
 import type { DotPlot } from './plot.ts';
 import { scaleOf, tickText } from './scale.ts';
 import { axisBelow, dot, legend, line, svg, text, WIDTH } from './svg.ts';
+import { linesOf } from './terminal-text.ts';
 
 const ROW = 24;
 /** The height of each further line of a label. */
@@ -31,9 +32,11 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
     const known = row.values.flatMap((value, k) => (value !== null && isDrawn(value) ? [{ value, k }] : []));
     const positions = known.map(({ value }) => scale.at(value));
     const span = known.length > 1 ? line(Math.min(...positions), y, Math.max(...positions), y, 'span') : '';
-    const dots = known.map(({ value, k }) =>
-      dot(scale.at(value), y, k, `${row.label}, ${series[k] ?? ''}: ${tickText(value)}`),
-    );
+    const dots = known.map(({ value, k }) => {
+      const isBound = row.areLowerBounds?.[k] === true;
+      const name = `${row.label}, ${series[k] ?? ''}: ${isBound ? '≥ ' : ''}${tickText(value)}`;
+      return dot(scale.at(value), y, k, name, isBound);
+    });
     // The first series is drawn on top, because it is the one that readers look for.
     return (
       parts.map((part, k) => text(left, firstY + LINE * k, part, 'end')).join('') +
@@ -47,16 +50,4 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
     title,
     names.svg + axisBelow(axis, scale, left + 10, right, top, bottom) + drawn.join(''),
   );
-}
-
-/** Breaks a text at spaces into lines of at most `characters`. A longer word stays whole. */
-function linesOf(label: string, characters: number): string[] {
-  const lines: string[] = [];
-  for (const word of label.split(' ')) {
-    const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= characters)
-      lines[lines.length - 1] = `${last} ${word}`;
-    else lines.push(word);
-  }
-  return lines;
 }

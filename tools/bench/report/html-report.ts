@@ -33,6 +33,7 @@ svg .grid,svg .row{stroke:var(--grid);stroke-width:1}svg .row{stroke-dasharray:1
 svg .span{stroke:var(--soft);stroke-width:1;opacity:.55}
 svg .mark{stroke:var(--mark);stroke-width:1.5}svg .mark-label{fill:var(--mark)}
 svg .line{fill:none;stroke-width:2}svg g{stroke-width:0}svg .stroke{fill:none;stroke-width:2}
+svg .hollow{fill:var(--page);stroke-width:1.5}svg .hollow .stroke{stroke-width:.7}
 dl{display:grid;grid-template-columns:max-content 1fr;gap:2px 16px;margin:12px 0}dd{margin:0;overflow-wrap:anywhere}
 table{border-collapse:collapse;font-size:14px;width:100%}td,th{border-bottom:1px solid var(--grid);padding:4px 8px;text-align:right}td:first-child,th:first-child{text-align:left;padding-left:0}
 .missed{color:var(--mark);font-weight:600}

@@ -47,8 +47,14 @@ export function linePlotSvg({ title, x, y, series }: LinePlot): string {
     return (
       `<path d="${path}" class="s${i} line"${dash ? ` stroke-dasharray="${dash}"` : ''}/>` +
       own
-        .map(([a, b], k) =>
-          dot(positions[k]?.[0] ?? 0, positions[k]?.[1] ?? 0, i, `${name}, ${tickText(a)}: ${tickText(b)}`),
+        .map(([a, b, isBound], k) =>
+          dot(
+            positions[k]?.[0] ?? 0,
+            positions[k]?.[1] ?? 0,
+            i,
+            `${name}, ${tickText(a)}: ${isBound ? '≥ ' : ''}${tickText(b)}`,
+            isBound,
+          ),
         )
         .join('')
     );

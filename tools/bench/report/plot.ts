@@ -17,7 +17,11 @@ export interface DotPlot {
   readonly axis: Axis;
   readonly series: readonly string[];
   /** Null if there is no such value. */
-  readonly rows: readonly { readonly label: string; readonly values: readonly (number | null)[] }[];
+  readonly rows: readonly {
+    readonly label: string;
+    readonly values: readonly (number | null)[];
+    readonly areLowerBounds?: readonly boolean[];
+  }[];
 }
 
 export interface LinePlot {
@@ -29,7 +33,7 @@ export interface LinePlot {
   /** At most as many as there are styles (series-styles.ts). Points are in the order of x. */
   readonly series: readonly {
     readonly name: string;
-    readonly points: readonly (readonly [x: number, y: number])[];
+    readonly points: readonly (readonly [x: number, y: number, isLowerBound?: boolean])[];
   }[];
 }
 

@@ -32,9 +32,9 @@ export function line(x1: number, y1: number, x2: number, y2: number, name: strin
   return `<line x1="${coordinate(x1)}" y1="${coordinate(y1)}" x2="${coordinate(x2)}" y2="${coordinate(y2)}" class="${name}"/>`;
 }
 
-export function dot(x: number, y: number, series: number, title: string): string {
+export function dot(x: number, y: number, series: number, title: string, isHollow = false): string {
   const { shape } = styleOf(series);
-  return `<g class="s${series}" transform="translate(${coordinate(x)} ${coordinate(y)})"><title>${escaped(title)}</title>${shape}</g>`;
+  return `<g class="s${series}${isHollow ? ' hollow' : ''}" transform="translate(${coordinate(x)} ${coordinate(y)})"><title>${escaped(title)}</title>${shape}</g>`;
 }
 
 /** Ticks, grid and label of the horizontal axis. `top` and `bottom` are those of the plot. */

@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { arcShares } from '../../../../tools/bench/distribution/arc-shares.ts';
 import type { Contender } from '../../../../tools/bench/distribution/contender.ts';
-import { distributionTable } from '../../../../tools/bench/distribution/distribution-table.ts';
 import { loadOf, movementOf, ownersOf, spreadOf } from '../../../../tools/bench/distribution/measure.ts';
 import { consistentHashPackage, hashringPackage } from '../../../../tools/bench/distribution/npm-packages.ts';
 import { OWN_STRATEGIES } from '../../../../tools/bench/distribution/own-strategies.ts';
@@ -13,7 +12,6 @@ import { PLAIN_RINGS } from '../../../../tools/bench/distribution/plain-rings.ts
 import { measureRows } from '../../../../tools/bench/distribution/run-distribution.ts';
 import { LABS } from '../../../../tools/bench/labs.ts';
 import { makeBackends, makeKeys, zipf } from '../../../../tools/bench/load/workload.ts';
-import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
 
 const contender = (weighted: boolean): Contender => ({
   name: 'planted',
@@ -115,7 +113,7 @@ describe('the strategies in the comparison', () => {
   });
 });
 
-describe('the rows and the table of the lab', { tags: 'slow' }, () => {
+describe('the rows of the lab', { tags: 'slow' }, () => {
   it('are the same for the same seed, except what depends on the clock', () => {
     const some = OWN_STRATEGIES.filter(({ name }) => name === 'maglev');
     const computed = (seed: number) =>
@@ -140,15 +138,6 @@ describe('the rows and the table of the lab', { tags: 'slow' }, () => {
       }
       expect(row.onAdd === null).toBe(row.onRemove === null);
     }
-    const text = distributionTable({
-      lab: 'distribution',
-      environment: describeEnvironment({ seed: 1, quick: true }, ['hashring']),
-      keys: { count: 1, length: 57, zipfExponent: 1.1 },
-      rows,
-      numbers: [{ figure: 'planted', measured: 2, unit: '×', goal: { relation: '≥', value: 3 }, met: false }],
-    });
-    expect(text).toContain('3 backends, weights 1:2:4');
-    expect(text).toMatch(/planted .* 2\.00 × .* ≥ 3\.00 × .* MISSED/);
   });
 });
 

@@ -105,7 +105,7 @@ describe('backends that never refuse requests', () => {
     const table = queuesTable(withThem);
     expect(table).toContain('refuse when they hold 3 requests');
     expect(table).toContain('20 ms away (round trip)');
-    expect(table).toMatch(/refusals, 1 .*refusals, 100 /);
+    expect(table).toMatch(/isolates .* refusals /);
     expect(table).toContain(` ${row?.refusals?.toFixed(2)} `);
     // The strategy that sees all queues is never refused.
     expect(withThem.rows.at(-1)).toEqual(without.rows.at(-1));

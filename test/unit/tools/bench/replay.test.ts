@@ -10,6 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readLog } from '../../../../tools/bench/replay/access-log.ts';
 import { logText } from '../../../../tools/bench/replay/log-text.ts';
+import { replayPlots } from '../../../../tools/bench/replay/replay-plots.ts';
 import { replayTable } from '../../../../tools/bench/replay/replay-table.ts';
 import type { ReplayReport } from '../../../../tools/bench/replay/run-replay.ts';
 
@@ -268,12 +269,48 @@ describe('npm run bench -- --config --access-log', () => {
     expect(report.moved?.[0]?.requestsMovedRatio).toBeCloseTo(gone?.share ?? 0, 12);
   });
 
-  it('reports that no key can move under round-robin, and that nothing is cached', () => {
+  it('reports the proposed configuration as a replay of it alone would', () => {
+    const { requests, staticResponses, unrouted, pools, cache } = replay('--config', 'two.json');
+    const { proposed } = replay('--config', 'turns.json', '--against', 'two.json');
+    expect(proposed).toEqual({ requests, staticResponses, unrouted, pools, cache });
+  });
+
+  it('shows both shares of a backend in one row, and what moves if only one side hashes', () => {
+    const report = replay('--config', 'two.json', '--against', 'turns.json');
+    const [moved] = report.moved ?? [];
+    expect(moved).toMatchObject({
+      keysMovedRatio: null,
+      requestsMovedRatio: null,
+      pinnedInOne: report.requests,
+    });
+    // Round robin sends a third of the requests to any given backend.
+    expect(Math.abs((moved?.pinnedInOneMovedRatio ?? 0) - 2 / 3)).toBeLessThan(0.1);
+    const table = replayTable(report);
+    const share = (100 * (report.pools[0]?.backends[0]?.share ?? 0)).toFixed(2);
+    expect(table).toMatch(new RegExp(`│ a .* ${share} % │ +33\\.\\d\\d % `));
+    expect(table).toMatch(/│ c .* – │ +33\.\d\d % /);
+    expect(table).toContain(`${(100 * (moved?.pinnedInOneMovedRatio ?? 0)).toFixed(2)} %`);
+    expect(table.slice(table.indexOf('Moved'))).not.toContain(' 0.00 %');
+    expect(table.split('\n').filter((line) => line.length > 100)).toEqual([]);
+    const movement = replayPlots(report).filter(({ title }) => title.startsWith('Moved'));
+    expect(movement).toMatchObject([{ rows: [{ values: [moved?.pinnedInOneMovedRatio] }] }]);
+  });
+
+  it('counts every request as moved if the proposed configuration has no route for it', () => {
+    const report = replay('--config', 'turns.json', '--against', 'elsewhere.json');
+    expect(report.moved).toMatchObject([{ pinnedInOneMovedRatio: 1 }]);
+    expect(report.proposed).toMatchObject({ unrouted: report.requests, pools: [] });
+    expect(replayTable(report) + JSON.stringify(replayPlots(report))).not.toMatch(/NaN|undefined|Infinity/);
+  });
+
+  it('has no keys to compare under round-robin, and reports that nothing is cached', () => {
     const report = replay('--config', 'turns.json', '--against', 'three.json');
     expect(report.moved).toMatchObject([{ keys: 0, requests: 0, unpinned: KEYS * REPEATS + 20 }]);
     expect(report.cache).toBeNull();
     const hashing = { ...report, pools: report.pools.map((pool) => ({ ...pool, usesKey: true })) };
-    expect([report, hashing].map((one) => replayTable(one).includes('Hottest keys'))).toEqual([false, true]);
+    expect(
+      [report, hashing].map((one) => replayTable({ ...one, proposed: null }).includes('Hottest keys')),
+    ).toEqual([false, true]);
     expect(report.pools[0]?.backends.map(({ share }) => share.toFixed(2))).toEqual(['0.33', '0.33', '0.33']);
   });
 

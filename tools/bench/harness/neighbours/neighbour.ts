@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import { createServer } from 'node:net';
-import { delimiter, join } from 'node:path';
+import { delimiter, resolve } from 'node:path';
 import { until } from '../../support/until.ts';
 import { ended, run } from '../child.ts';
 import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
@@ -30,16 +30,18 @@ export interface Origins {
   readonly cached: string;
 }
 
-export interface Recipe {
+export interface Recipe<Backends = Origins> {
   readonly name: string;
-  /** The name of the program on the PATH. */
+  /** The name of the program on the PATH, or its whole path. */
   readonly command: string;
   /** The flag that makes it print its version, to stdout or stderr. */
   readonly versionFlag: string;
   /** What it does. Each role has its own port. */
   readonly roles: readonly string[];
+  /** If it needs longer than others. */
+  readonly startTimeoutMs?: number;
   /** Writes its files into the folder and returns its arguments. It must not go into the background. */
-  prepare(folder: string, ports: ReadonlyMap<string, number>, origins: Origins): readonly string[];
+  prepare(folder: string, ports: ReadonlyMap<string, number>, origins: Backends): readonly string[];
 }
 
 const START_TIMEOUT_MS = 10_000;
@@ -47,7 +49,7 @@ const START_TIMEOUT_MS = 10_000;
 /** The whole path; null if there is no such program. */
 export function onPath(command: string, path = process.env.PATH ?? ''): string | null {
   for (const folder of path.split(delimiter)) {
-    const file = join(folder, command);
+    const file = resolve(folder, command);
     try {
       accessSync(file, constants.X_OK);
       return file;
@@ -58,9 +60,13 @@ export function onPath(command: string, path = process.env.PATH ?? ''): string |
   return null;
 }
 
-export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<Neighbour | Skipped> {
-  const { name, command, versionFlag, roles } = recipe;
-  const file = onPath(command);
+export async function startNeighbour<Backends>(
+  recipe: Recipe<Backends>,
+  origins: Backends,
+  path?: string,
+): Promise<Neighbour | Skipped> {
+  const { name, command, versionFlag, roles, startTimeoutMs = START_TIMEOUT_MS } = recipe;
+  const file = onPath(command, path);
   if (file === null) return { name, reason: `there is no ${command} on the PATH` };
   const { stdout, stderr } = spawnSync(file, [versionFlag], { encoding: 'utf8' });
   const version = /\d+\.\d+(\.\d+)?/.exec(`${stdout}${stderr}`)?.[0] ?? 'unknown';
@@ -82,15 +88,16 @@ export async function startNeighbour(recipe: Recipe, origins: Origins): Promise<
   };
   try {
     for (const url of urls.values()) {
-      await until(async () => isGone() || (await responds(url)), `${name} to respond`, START_TIMEOUT_MS);
+      await until(async () => isGone() || (await responds(url)), `${name} to respond`, startTimeoutMs);
     }
   } catch {
-    errorOutput ||= `it did not respond within ${START_TIMEOUT_MS} ms`;
+    errorOutput ||= `it did not respond within ${startTimeoutMs} ms`;
     await stop();
   }
   if (isGone()) {
     removeFolder(folder);
-    const [line = 'it ended'] = errorOutput.trim().split('\n');
+    const lines = errorOutput.trim().split('\n');
+    const line = lines.find((one) => /error|alert|emerg/i.test(one)) ?? (lines[0] || 'it ended');
     return { name, reason: `cannot start it: ${line}` };
   }
   return { name, version, pid: child.pid ?? 0, urls, stop };
