@@ -166,3 +166,21 @@ it('counts both paths of a rewrite against a shared limit by path, but once on o
   const { rules } = await product.api.explain({ url: 'http://site.test/alias/1' });
   expect(rules.map(({ rule }) => rule)).toEqual(['rate-limit', 'rate-limit']);
 });
+
+it('counts a request once for each limit, however many fallback paths it tries', async () => {
+  const own = { requests: 2, windowSeconds: 3_600 };
+  const shared = { ...own, name: 'fallbacks' };
+  const paths = ['/gone/1', '/gone/2', '/found'];
+  await product.configure({
+    pools: { empty: { backends: [] } },
+    routes: [
+      { id: 'gone', match: { paths: ['/gone/*'] }, pool: 'empty', rateLimit: own },
+      { id: 'found', match: { paths: ['/found'] }, respond: { body: 'found' }, rateLimit: shared },
+      { id: 'deep', pool: 'empty', rateLimit: shared, rewrite: { onStatus: [503], paths } },
+    ],
+  });
+  const seen: number[] = [];
+  for (const path of ['/deep', '/deep', '/gone/1', '/found'])
+    seen.push((await send(path, fromClient('192.0.2.1'))).status);
+  expect(seen).toEqual([200, 200, 429, 429]);
+});

@@ -40,7 +40,7 @@ const ACTS: Record<string, (response: ServerResponse) => unknown> = {
 };
 
 /** The client names its user in `X-Login`. A cookie would keep pages apart by itself. */
-function authenticate({ headers }: IncomingMessage, response: ServerResponse): unknown {
+function authenticate({ url, headers }: IncomingMessage, response: ServerResponse): unknown {
   const act = ACTS[String(headers['x-act'])];
   if (act) return act(response);
   const user = String(headers['x-login']);
@@ -49,6 +49,7 @@ function authenticate({ headers }: IncomingMessage, response: ServerResponse): u
     const head = { ...challenge, 'content-type': 'text/plain', 'cache-control': 'max-age=600' };
     return response.writeHead(401, head).end('sign in');
   }
+  if (url === '/verify?role=staff' && ROLES[user] !== 'staff') return response.writeHead(403).end();
   const role = ROLES[user] && { 'x-role': ROLES[user], authorization: `Bearer for-${user}` };
   return response.writeHead(200, { 'x-who': user, ...role, 'set-cookie': `renewed=${user}` }).end('ok');
 }
@@ -131,6 +132,7 @@ beforeAll(async () => {
         route('pages', {
           errorPages: { 401: { status: 302, headers: { Location: '/in?rd={path}{query}' } } },
         }),
+        route('staff', { forwardAuth: { ...forwardAuth, path: '/verify?role=staff' } }),
         route('mirrored', { mirror: { pool: 'shadow' } }),
         route('ruled', {
           basicAuth: { users: { team: hashOf('secret') } },
@@ -148,6 +150,12 @@ beforeAll(async () => {
           forwardAuth: undefined,
           rewrite: { onStatus: [404], paths: ['/app/index'], keepStatus: true },
         }),
+        route('to-app-with-page', {
+          forwardAuth: undefined,
+          errorPages: { 401: { status: 302, headers: { Location: '/in' } } },
+          rewrite: { onStatus: [404], paths: ['/app/index'] },
+        }),
+        { id: 'members', match: { paths: ['/STAFF/*'] }, forwardAuth },
         { id: 'claimed', match: { headers: { 'X-Role': 'staff' } }, respond: { status: 418 } },
         { id: 'open', cache },
       ],
@@ -305,6 +313,11 @@ describe('a denial', () => {
       expect((await send(path)).status, path).toBe(401);
       expect(await page(path, 'ann'), path).toBe('for ann');
     }
+  });
+
+  it('applies to an equivalent URL that another path of the same service admits', async () => {
+    expect(await page('/STAFF/x', 'ann')).toBe('for ann');
+    expect((await send('/STAFF/x', 'eve')).status).toBe(403);
   });
 
   it('applies to a WebSocket handshake', async () => {
@@ -502,6 +515,10 @@ describe('through a rewrite', () => {
       headers: { 'x-act': 'portal' },
     });
     expect([status, headers.location]).toEqual([302, '/in?rd=/pages/index']);
+  });
+
+  it('a denial gets no error page from the route that rewrites', async () => {
+    expect((await send('/to-app-with-page/missing')).status).toBe(401);
   });
 
   it('a protected error page is kept from strangers', async () => {
