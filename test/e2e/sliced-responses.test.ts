@@ -9,6 +9,7 @@ import { SLICE_BYTES as SLICE } from '../../core/cache/storing/slices.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
 import { type Deviation, type OriginFile, seededBytes, startFileOrigin } from '../support/file-origin.ts';
+import { onMiniflare } from '../support/on-miniflare.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type EdgeRequest, requestEdge } from './request-edge.ts';
@@ -249,13 +250,17 @@ describe('a file that changes at the origin', () => {
     await read(file, [0, 9], { edge: 1 });
   });
 
-  it('aborts the download in progress, and no other', async () => {
-    const file = origin.add(LARGE);
-    await fill(file, [0, 9]);
-    change(file, '"2"');
-    await expect(get(file)).rejects.toThrow();
-    await read(file);
-  });
+  it.each<Deviation>([{}, { ignoresIfRange: true }])(
+    'aborts the download in progress, and no other: %o',
+    async (deviation) => {
+      const file = origin.add(LARGE);
+      file.deviate = () => deviation;
+      await fill(file, [0, 9]);
+      change(file, '"2"');
+      await expect(get(file)).rejects.toThrow();
+      await read(file);
+    },
+  );
 
   it.each([404, 403])('is gone for everybody once a slice gets %i', async (status) => {
     const file = origin.add(LARGE);
@@ -376,5 +381,31 @@ describe('the memory budget', () => {
     await fill(file);
     expect(await read(file, undefined, {}, { 'x-test-slices': 'no-memory' })).toContain('detail=no-memory');
     expect(await read(file)).toContain('; hit');
+  });
+});
+
+describe('on Miniflare', () => {
+  it.each([
+    ['slices are kept in the bucket', ['ROUNDEL_SLICES'], '; hit', 3],
+    ['a large file passes through without a bucket, with a warning', [], 'detail=slices-unavailable', 0],
+  ])('%s', async (_, buckets, status, slices) => {
+    const variables = { ROUNDEL_ADMIN_TOKEN: 'token' };
+    const edge = await onMiniflare({ entry: 'worker/index.ts', config: 'wrangler.toml', variables, buckets });
+    try {
+      const { routes, ...config } = configWith(LARGEST);
+      const put = await fetch(`${edge.url}/_roundel/v1/config`, {
+        method: 'PUT',
+        headers: { authorization: 'Bearer token' },
+        body: JSON.stringify({ ...config, routes: [{ ...routes?.[0], match: {} }] }),
+      });
+      expect([put.ok, (await put.text()).includes('ROUNDEL_SLICES')]).toEqual([true, slices === 0]);
+      const file = origin.add(LARGE);
+      const download = () => requestEdge(edge.url, HOST, { path: file.path });
+      await waitUntil(async () => String((await download()).headers['cache-status']).includes(status));
+      expect((await download()).body.equals(file.bytes)).toBe(true);
+      expect(file.requests.filter((one) => one.status === 206)).toHaveLength(slices);
+    } finally {
+      await edge.stop();
+    }
   });
 });

@@ -9,6 +9,7 @@ export interface Deviation {
   readonly status?: number;
   readonly headers?: OutgoingHttpHeaders;
   readonly ignoresRange?: boolean;
+  readonly ignoresIfRange?: boolean;
   /** The connection is closed after half of the body. */
   readonly isCut?: boolean;
 }
@@ -45,7 +46,8 @@ export async function startFileOrigin() {
     if (deviation.status) return reply(deviation.status);
     if (headers.etag && asked['if-none-match'] === headers.etag) return reply(304);
     const applies =
-      !deviation.ignoresRange && [undefined, headers.etag].includes(asked['if-range']?.toString());
+      !deviation.ignoresRange &&
+      (deviation.ignoresIfRange || [undefined, headers.etag].includes(asked['if-range']?.toString()));
     const [, from, to] = (applies && /^bytes=(\d+)-(\d*)$/.exec(asked.range ?? '')) || [];
     if (from === undefined) return reply(200, bytes);
     const [first, last] = [Number(from), Math.min(Number(to || Infinity), bytes.length - 1)];
