@@ -35,6 +35,7 @@ const ALL_ON_CLOUDFLARE = [
   'rate-limits*',
   'redis-{clients,rest}',
   'site-rules*',
+  'sliced-responses',
   'streams',
 ];
 
