@@ -48,17 +48,20 @@ export function identityOf(
   };
 }
 
+/** Stands for whichever header a user signs in with. No header has this name, so no cache key contains it. */
+const ANY_CREDENTIAL = 'any credential';
+
 /**
- * The headers from which an origin learns the user if the auth service copies none: the client's own cookies and
- * credentials. They count like copied headers, unless the route declares them harmless.
+ * The headers from which an origin learns the user if the auth service copies none: the client's cookies, and a
+ * credential that may have any name. They count like copied headers, unless the route declares them harmless.
  */
 export function sessionHeaders(
-  { fields, credentials = credentialsOf(fields) }: IdentifiedRequest,
+  fields: Fields,
   keyParts: SelectingFields,
   { shareWithCookies, shareWithCredentials }: Pick<CachePolicy, 'shareWithCookies' | 'shareWithCredentials'>,
 ): readonly string[] {
-  const hasSession = !shareWithCookies && requestCookies(fields, keyParts) === 'unkeyed';
-  return [...(hasSession ? ['cookie'] : []), ...(shareWithCredentials ? [] : credentials.headers)];
+  if (!shareWithCredentials) return [ANY_CREDENTIAL];
+  return !shareWithCookies && requestCookies(fields, keyParts) === 'unkeyed' ? ['cookie'] : [];
 }
 
 /** Only 16 bits, because the hash is stored and must not help to guess a password. */

@@ -285,10 +285,8 @@ export function admittedKeyParts(
   route: Route,
   ownFields: () => Fields,
 ): SelectingFields {
-  if (copied.length > 0) return withIdentityPart(keyParts, copied);
-  const fields = ownFields();
-  const credentials = credentialsOf(fields, '', route, constantHeadersOf(route.request));
-  return withIdentityPart(keyParts, sessionHeaders({ fields, credentials }, keyParts, route.cache));
+  const identity = copied.length > 0 ? copied : sessionHeaders(ownFields(), keyParts, route.cache);
+  return withIdentityPart(keyParts, identity);
 }
 
 /** One id for backends, the client, the access log and the explanation. Made when first used. */
