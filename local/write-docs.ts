@@ -12,5 +12,5 @@ function rewrite(name: string, update: (page: string) => string): void {
   console.error(`${name} is up to date.`);
 }
 
-rewrite('docs/configuration.md', (page) => withFieldTables(page, configJsonSchema()));
-rewrite('docs/api.md', withEventTable);
+rewrite('docs/reference/configuration.md', (page) => withFieldTables(page, configJsonSchema()));
+rewrite('docs/reference/api.md', withEventTable);

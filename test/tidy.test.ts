@@ -51,7 +51,7 @@ describe('the repository', () => {
   });
 
   it('has no report that the manual does not mention', () => {
-    const manual = texts.filter(({ path }) => /^docs\/[^/]+\.md$/.test(path));
+    const manual = texts.filter(({ path }) => /^docs\/.+\.md$/.test(path));
     const reports = paths.flatMap((path) => /^docs\/(benchmarks\/.+)/.exec(path)?.[1] ?? []);
     expect(reports).toContain('benchmarks/live.html');
     expect(reports.filter((name) => !manual.some(({ text }) => text.includes(name)))).toEqual([]);
@@ -67,7 +67,7 @@ describe('the repository', () => {
 
 describe('the manual', () => {
   const documents = texts.filter(({ path }) => path.endsWith('.md'));
-  const pages = documents.filter(({ path }) => /^docs\/[^/]+$/.test(path));
+  const pages = documents.filter(({ path }) => /^docs\/(?!examples\/)/.test(path));
 
   it('has every page in the README, but the index that released programs name', () => {
     const readme = read('README.md').text;
@@ -228,6 +228,18 @@ describe('the checks detect violations', () => {
     expect(broken('docs/a.md', '[b](b.md#comment) [b](b.md#limits-2)')).toBe(2);
     expect(broken('docs/b.md', '[b](#limits) [b](#other)')).toBe(1);
     expect(broken('core/a.ts', '// docs/b.md#limits, docs/b.md#other, docs/c.md')).toBe(2);
+  });
+
+  it('follows links and names into the folders of the manual', () => {
+    const pages = ['docs/b.md', 'docs/reference/c.md'].map((path) => ({ path, text: '# Limits\n' }));
+    const exists = (target: string) => pages.some(({ path }) => path === target);
+    const broken = (path: string, text: string) => brokenAnchors({ path, text }, pages).length;
+    expect(broken('docs/internals/a.md', '[b](../b.md#limits) [c](../reference/c.md#limits)')).toBe(0);
+    expect(broken('docs/internals/a.md', '[b](b.md#limits) [c](../reference/c.md#other)')).toBe(2);
+    expect(broken('core/a.ts', '// docs/reference/c.md#limits')).toBe(0);
+    expect(broken('core/a.ts', '// docs/reference/c.md#other, docs/reference/b.md')).toBe(2);
+    expect(brokenLinks({ path: 'docs/reference/a.md', text: '[b](../b.md) [c](c.md)' }, exists)).toEqual([]);
+    expect(brokenLinks({ path: 'docs/reference/a.md', text: '[b](b.md)' }, exists)).toHaveLength(1);
   });
 
   it('sees a test that is not there', () => {

@@ -1,6 +1,7 @@
-// Generates the field tables of docs/configuration.md from the configuration's JSON Schema, for `npm run docs`. An
-// object with several fields has a section of its own, down to the second level; deeper fields are rows of that
-// section, named by path.
+// Generates the field tables of docs/reference/configuration.md from the configuration's JSON Schema, for
+// `npm run docs`. An object with several fields has a section of its own, down to the second level; deeper fields are
+// rows of that section, named by path.
+import { withReferenceLinks } from './reference-links.ts';
 
 export interface SchemaNode {
   readonly type?: string;
@@ -27,7 +28,7 @@ const SECTION_DEPTH_MAX = 2;
 export function withFieldTables(page: string, schema: SchemaNode): string {
   const at = page.indexOf(MARK);
   if (at < 0) throw new Error(`Cannot find the line "${MARK}" in the page`);
-  return `${[page.slice(0, at) + MARK, ...sectionsOf(schema, '', 0)].join('\n\n')}\n`;
+  return `${[page.slice(0, at) + MARK, ...sectionsOf(schema, '', 0).map(withReferenceLinks)].join('\n\n')}\n`;
 }
 
 /** `node` is the object whose fields the section lists; `about` describes what the object is for. */

@@ -1,5 +1,6 @@
-// Generates the table of event types in docs/api.md from core/events/catalogue.ts, for `npm run docs`.
+// Generates the table of event types in docs/reference/api.md from core/events/catalogue.ts, for `npm run docs`.
 import { definitionOf, EVENT_TYPES, resolvingTypesOf } from '../../core/events/event.ts';
+import { withReferenceLinks } from './reference-links.ts';
 
 const MARK = '<!-- From here on `npm run docs` writes this page, from core/events/catalogue.ts. -->';
 
@@ -17,7 +18,7 @@ export function withEventTable(page: string): string {
         .map((ender) => `\`${ender}\``)
         .join(', '),
     ];
-    return `| ${cells.join(' | ')} |\n`;
+    return `| ${withReferenceLinks(cells.join(' | '))} |\n`;
   });
   return `${page.slice(0, at)}${MARK}\n\n| type | severity | when | resolved by |\n|---|---|---|---|\n${rows.join('')}`;
 }

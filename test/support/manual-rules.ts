@@ -29,7 +29,7 @@ export function brokenAnchors(file: SourceFile, pages: readonly SourceFile[]): F
         path: page ? posix.join(posix.dirname(file.path), page) : file.path,
         anchor,
       }))
-    : [...file.text.matchAll(/(?<![\w/])(docs\/[\w-]+\.md)(?:#([\w-]+))?/g)].map(([, path, anchor]) => ({
+    : [...file.text.matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(([, path, anchor]) => ({
         path,
         anchor,
       }));

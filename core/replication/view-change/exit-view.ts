@@ -1,7 +1,7 @@
 // The first phase of a view change, which is this system's failover: agreeing to leave the view. Every replica whose
 // primary has timed out announces that, and none moves before a majority has. The next view is the lowest higher one
-// whose primary is reachable and could lead, so no time is lost on a replica that is down. Source: TigerBeetle,
-// docs/internals/vsr.md ("exit view"). In Liskov & Cowling 2012 §4.2, a single replica's timer starts the move.
+// whose primary is reachable and could lead, so no time is lost on a replica that is down. Source: TigerBeetle's
+// internals page vsr.md ("exit view"). In Liskov & Cowling 2012 §4.2, a single replica's timer starts the move.
 
 import { isAdmitted } from '../state/incarnations.ts';
 import type { MessageBody } from '../state/messages.ts';

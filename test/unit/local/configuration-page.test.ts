@@ -4,11 +4,13 @@ import { expect, it } from 'vitest';
 import { configJsonSchema } from '../../../core/config/schema/schema.ts';
 import { MARK, type SchemaNode, withFieldTables } from '../../../local/bundle/configuration-page.ts';
 
-const page = readFileSync(new URL('../../../docs/configuration.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/reference/configuration.md', import.meta.url), 'utf8');
 
-it('docs/configuration.md is as the schema has it', () => {
+it('docs/reference/configuration.md is as the schema has it', () => {
   const current = withFieldTables(page, configJsonSchema());
-  expect(page === current, 'docs/configuration.md is behind core/config: run `npm run docs`').toBe(true);
+  expect(page === current, 'docs/reference/configuration.md is behind core/config: run `npm run docs`').toBe(
+    true,
+  );
 });
 
 it('every field of the configuration has a type and a meaning', () => {
@@ -18,6 +20,20 @@ it('every field of the configuration has a type and a meaning', () => {
     .map((line) => line.split(/(?<!\\)\|/).map((cell) => cell.trim()));
   expect(rows.length).toBeGreaterThan(100);
   expect(rows.filter(([, , type, , meaning]) => !type || !meaning).map(([, name]) => name)).toEqual([]);
+});
+
+it('links in descriptions are relative to docs/, and in the tables to docs/reference/', () => {
+  const links =
+    '[a](caching.md#tags) [b](reference/http.md) [c](internals/testing.md) [d](https://example.com/d.md)';
+  const schema: SchemaNode = {
+    type: 'object',
+    properties: { field: { type: 'string', description: links } },
+  };
+  const lines = withFieldTables(`[By hand](api.md)\n${MARK}`, schema).trimEnd().split('\n');
+  expect([lines[0], lines.at(-1)]).toEqual([
+    '[By hand](api.md)',
+    '| `field` | string |  | [a](../caching.md#tags) [b](http.md) [c](../internals/testing.md) [d](https://example.com/d.md) |',
+  ]);
 });
 
 it('the tables name types, ranges, defaults, and fields that lie deeper', () => {

@@ -379,7 +379,7 @@ describe('examples in the documentation', () => {
     },
   );
 
-  it.each(['README.md', 'docs/configuration.md'])('%s', (file) => {
+  it.each(['README.md', 'docs/reference/configuration.md'])('%s', (file) => {
     const page = readFileSync(new URL(`../../../../${file}`, import.meta.url), 'utf8');
     expect(warningsOf(JSON.parse(/```json\n([^`]*)/.exec(page)?.[1] ?? ''))).toEqual([]);
   });

@@ -25,9 +25,11 @@ function alertsFor(type: string, events: readonly string[]) {
   return tracker.due(1_000).map(({ alert }) => `${alert.severity} ${alert.type}`);
 }
 
-it('docs/api.md has the current table: run `npm run docs`', () => {
-  expect(page('api.md')).toBe(withEventTable(page('api.md')));
-  expect(page('api.md')).toMatch(/^\| `backend-unhealthy` \| error \| .+ \| `backend-healthy` \|$/m);
+it('docs/reference/api.md has the current table: run `npm run docs`', () => {
+  expect(page('reference/api.md')).toBe(withEventTable(page('reference/api.md')));
+  expect(page('reference/api.md')).toMatch(
+    /^\| `backend-unhealthy` \| error \| .+ \| `backend-healthy` \|$/m,
+  );
 });
 
 it('docs/status.md has the subject and the severities of every incident', () => {
