@@ -222,12 +222,7 @@ export const shardsSchema = z
       .describe(
         `One region for each replica. The primary is in the first. With \`ROUNDEL_HOME\`, the default is that region and two near it. ${REGION_HOSTING_NOTE}`,
       ),
-    cache: cacheShardsSchema
-      .optional()
-      .describe(
-        'The cache shards. In deployments created by the first release, the ' +
-          'key-value shards also hold the cache until the first change.',
-      ),
+    cache: cacheShardsSchema.optional().describe('The shards that hold cached responses.'),
   })
   .describe(
     'Where data is stored. Changing a field starts [online resharding](resharding.md). ' +
