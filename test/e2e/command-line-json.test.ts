@@ -116,7 +116,7 @@ describe('every admin command', () => {
   it('is in this test, in the manual and in the overview of --help', async () => {
     const names = namesIn(program);
     expect(Object.keys(COMMANDS).sort()).toEqual(names.toSorted());
-    const manual = readFileSync(join(repository, 'docs/cli.md'), 'utf8');
+    const manual = readFileSync(join(repository, 'docs/reference/cli.md'), 'utf8');
     expect(names.filter((name) => !new RegExp(`\`${name}[ \`]`).test(manual))).toEqual([]);
     const { stdout } = await roundelAt(product)('--help');
     expect(program.commands.map((one) => one.name()).filter((name) => !stdout.includes(` ${name}`))).toEqual(

@@ -43,7 +43,7 @@ async function followAsNewUser(steps: readonly Step[], moreFiles: Record<string,
   const requirements =
     'test "$(id -u)" != 0; test -z "$(ls -A)"; node --version; npm --version; curl --version';
   await follow(reader, [script('Requirements', requirements), ...steps]);
-  expect(existsSync(join(reader.home, 'empty/my-edge/backup.jsonl.gz'))).toBe(true);
+  expect(existsSync(join(reader.home, 'empty/my-edge/mistake.json'))).toBe(true);
 }
 
 for (const [, source, command = ''] of SOURCES) {
@@ -85,7 +85,7 @@ it("works offline, without the project's tools", { tags: 'slow' }, async () => {
     'cd my-edge',
     'echo {} > package.json',
     'npm install --offline --ignore-scripts "$HOME/offline/node_modules/workerd" "$PACKAGE"',
-    'npx roundel init',
+    `npx roundel init ${/roundel init my-edge (.+)/.exec(page)?.[1]}`,
   ];
   const steps = STEPS.filter(({ section, command }) => section !== 'Install' && command !== 'npm test');
   await followAsNewUser(

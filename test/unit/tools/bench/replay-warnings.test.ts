@@ -130,7 +130,7 @@ describe('the warnings of a replay', () => {
 
   it.each(CASES)('include %s (%#)', (code, faulty, sound) => {
     expect([codes(...faulty), codes(...sound)]).toEqual([[code], []]);
-    expect(readFileSync(`${repository}docs/cli.md`, 'utf8')).toContain(`\`${code}\``);
+    expect(readFileSync(`${repository}docs/reference/cli.md`, 'utf8')).toContain(`\`${code}\``);
   });
 
   it('cover the second configuration', () => {
