@@ -36,7 +36,7 @@ it('the manual lists every flag of `start --help`', () => {
   const inHelp = flagsOf('help' in options ? options.help : '', /^ {2}(?:-\w, )?(--[\w-]+)/gm);
   expect(inHelp).toContain('--redis-port');
   expect(
-    flagsOf(readFileSync(join(repository, 'docs/self-hosting.md'), 'utf8'), /^\| `(--[\w-]+)/gm),
+    flagsOf(readFileSync(join(repository, 'docs/reference/operations.md'), 'utf8'), /^\| `(--[\w-]+)/gm),
   ).toEqual(inHelp);
 });
 
