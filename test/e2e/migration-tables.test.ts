@@ -1,5 +1,5 @@
-// docs/migration.md: requests show that each row does what it says. The configuration is read from the row, for the edge
-// and for a real nginx. Every row has a host name and origins of its own, so they run concurrently.
+// docs/reference/migration.md: requests show that each row does what it says. The configuration is read from the row, for
+// the edge and for a real nginx. Every row has a host name and origins of its own, so they run concurrently.
 // @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';

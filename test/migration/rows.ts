@@ -1,4 +1,4 @@
-// The rows of docs/migration.md, and the configuration that each stands for.
+// The rows of docs/reference/migration.md, and the configuration that each stands for.
 import { readFileSync } from 'node:fs';
 
 export interface Row {
@@ -9,22 +9,19 @@ export interface Row {
   readonly here: string;
 }
 
-const page = readFileSync(new URL('../../docs/migration.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/reference/migration.md', import.meta.url), 'utf8');
 
-export const ROWS: readonly Row[] = page
-  .split('\n## ')
-  .filter((section) => !section.startsWith('Complete examples'))
-  .flatMap((section) => {
-    const [product = '', ...lines] = section.split('\n');
-    // The first two lines of a table are its head.
-    return lines
-      .filter((line) => line.startsWith('|'))
-      .slice(2)
-      .map((line) => {
-        const [, there = '', here = ''] = line.split('|').map((cell) => cell.trim());
-        return { product, there, here };
-      });
-  });
+export const ROWS: readonly Row[] = page.split('\n## ').flatMap((section) => {
+  const [product = '', ...lines] = section.split('\n');
+  // The first two lines of a table are its head.
+  return lines
+    .filter((line) => line.startsWith('|'))
+    .slice(2)
+    .map((line) => {
+      const [, there = '', here = ''] = line.split('|').map((cell) => cell.trim());
+      return { product, there, here };
+    });
+});
 
 export interface RowParts {
   readonly defaults: object | undefined;

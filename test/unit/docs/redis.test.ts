@@ -1,4 +1,4 @@
-// docs/redis.md names only commands that exist.
+// docs/reference/key-value.md names only commands that exist.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { commandNamed } from '../../../core/redis/command-table.ts';
@@ -7,7 +7,7 @@ import { commandNamed } from '../../../core/redis/command-table.ts';
 const OF_NAMESPACE = ['SCAN', 'KEYS', 'DBSIZE', 'FLUSHDB', 'FLUSHALL'];
 
 it('names only commands that exist', () => {
-  const page = readFileSync(new URL('../../../docs/redis.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/reference/key-value.md', import.meta.url), 'utf8');
   const rows = page
     .split('\n')
     .filter((row) => /^\| (strings|keys|hashes|sets|lists|sorted sets) \|/.test(row));
