@@ -69,11 +69,9 @@ describe('the manual', () => {
   const documents = texts.filter(({ path }) => path.endsWith('.md'));
   const pages = documents.filter(({ path }) => /^docs\/(?!examples\/)/.test(path));
 
-  it('has every page in the README, but the index that released programs name', () => {
+  it('has every page in the README', () => {
     const readme = read('README.md').text;
-    expect(pages.map(({ path }) => path).filter((path) => !readme.includes(`](${path})`))).toEqual([
-      'docs/operations.md',
-    ]);
+    expect(pages.map(({ path }) => path).filter((path) => !readme.includes(`](${path})`))).toEqual([]);
   });
 
   it('has every page and heading that a link, a comment or a message names', () => {
