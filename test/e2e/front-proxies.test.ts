@@ -253,7 +253,7 @@ describe('a trusted proxy', onlyIf(process.platform === 'linux', 'only Linux has
 
   for (const program of ['nginx', 'haproxy'] as const) {
     it(`ignores forged headers with the manual's setup of ${program}`, needs(program), async () => {
-      const manual = readFileSync(new URL('../../docs/http.md', import.meta.url), 'utf8');
+      const manual = readFileSync(new URL('../../docs/routing.md', import.meta.url), 'utf8');
       const lines = manual.split(`\`\`\`${program}\n`)[1]?.split('```')[0] ?? '';
       const proxy = await (program === 'nginx' ? nginx(lines) : haproxy(lines))(product.url);
       try {

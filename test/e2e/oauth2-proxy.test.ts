@@ -1,4 +1,4 @@
-// Single sign-on through a real oauth2-proxy, with the routes of docs/site-rules.md. Its users come from an htpasswd
+// Single sign-on through a real oauth2-proxy, with the routes of docs/routing.md. Its users come from an htpasswd
 // file, so it contacts no identity provider.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -49,7 +49,7 @@ describe('oauth2-proxy as the auth service', wants('oauth2-proxy'), () => {
           .writeHead(200, { 'cache-control': 'max-age=600' })
           .end(`for ${headers['x-auth-request-user']}`);
     });
-    const manual = readFileSync('docs/site-rules.md', 'utf8');
+    const manual = readFileSync('docs/routing.md', 'utf8');
     const [, example] = /## Forward auth\n.*?```json\n(.*?)```/s.exec(manual) ?? [];
     const pools = {
       app: { backends: [{ id: 'a', url: app.url }] },

@@ -1,9 +1,9 @@
-// docs/site-rules.md: its order is the code's.
+// docs/routing.md: its order is the code's.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { SITE_RULES } from '../../../core/config/routing/rule-order.ts';
 
-const page = readFileSync(new URL('../../../docs/site-rules.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../docs/routing.md', import.meta.url), 'utf8');
 const tableAfter = (heading: string): string[] =>
   (page.split(`\n${heading}\n`)[1]?.split(/\n##+ /)[0] ?? '')
     .split('\n')
