@@ -5,6 +5,7 @@ import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -15,7 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { publint } from 'publint';
 import { stringify } from 'smol-toml';
@@ -95,6 +96,14 @@ function run(folder: string, command: string, ...args: string[]): Promise<Ended>
 const runOwn = (folder: string, program: string, ...args: string[]) =>
   run(folder, process.execPath, join(repository, 'node_modules', program), ...args);
 
+/** The code blocks of the library's guide and reference. */
+const libraryExamples = (language: string): string[] =>
+  ['docs/library.md', 'docs/reference/library.md']
+    .flatMap((path) => [...readFileSync(join(repository, path), 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)])
+    .flatMap(([, name, code = '']) => (name === language ? [code] : []));
+/** It runs in Node, so a project's types do not cover it. */
+const isTest = (code: string): boolean => code.includes("from 'vitest'");
+
 let tarball = '';
 beforeAll(async () => {
   const packed = await run(repository, 'npm', 'pack', '--pack-destination', root);
@@ -125,6 +134,19 @@ describe('the package', LONG_TIMEOUT, () => {
       'gateway.js',
     ]);
     expect((await publint({ pkgDir: installed, strict: true })).messages).toEqual([]);
+  });
+
+  it('contains the manual, and every file that it links to', () => {
+    const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
+    const pages = files.filter((path) => path.endsWith('.md') && !path.startsWith('node_modules'));
+    expect(pages).toEqual(expect.arrayContaining(['README.md', 'CHANGELOG.md', 'docs/getting-started.md']));
+    const missing = pages.flatMap((path) => {
+      const text = readFileSync(join(installed, path), 'utf8').replace(/```.*?```/gs, '');
+      return [...text.matchAll(/\]\(([\w./-]+)[#)]/g)]
+        .filter(([, link = '']) => !existsSync(join(installed, dirname(path), link)))
+        .map(([, link]) => `${path}: ${link}`);
+    });
+    expect(missing).toEqual([]);
   });
 
   it('contains the licences of all packages that it includes', () => {
@@ -369,10 +391,9 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
   });
 
   it('passes the type check, and so do the examples of the documentation and Workers of earlier releases', async () => {
-    const page = readFileSync(join(repository, 'docs/library.md'), 'utf8');
-    const examples = [...page.matchAll(/^```ts\n(.*?)^```/gms)];
+    const examples = libraryExamples('ts').filter((code) => !isTest(code));
     expect(examples.length).toBeGreaterThan(4);
-    examples.forEach(([, code = ''], i) => {
+    examples.forEach((code, i) => {
       writeFileSync(join(project, `example-${i}.ts`), code);
     });
     cpSync(VERSIONS, project, { recursive: true });
@@ -415,12 +436,12 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
   });
 
-  it('passes its own tests, and the one of docs/miniflare.md', async () => {
-    const page = readFileSync(join(repository, 'docs/miniflare.md'), 'utf8');
-    writeFileSync(join(project, 'manual.test.ts'), /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '');
+  it('passes its own tests, and those of the manual', async () => {
+    writeFileSync(join(project, 'manual.test.ts'), libraryExamples('ts').find(isTest) ?? '');
+    appendFileSync(join(project, 'worker.test.ts'), libraryExamples('js').join(''));
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
     expect(tests.status, tests.output).toBe(0);
-    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +3 passed/);
+    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
   });
 
   it('cannot be deployed with an invalid configuration', async (test) => {
@@ -489,5 +510,13 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     });
     expect(await read('/testing')).toEqual({ reduced: 8, newVersions: 1 });
     expect(await (await fetch(url)).text()).toBe('Applied');
+  });
+
+  it('from the time of version 0.3.0 still works', async () => {
+    const url = await serveReleased('version-0-3-0.ts');
+    expect(await (await fetch(`${url}/settings`)).json()).toEqual({ jurisdiction: null, hasSlices: true });
+    expect(await (await fetch(url)).text()).toBe('Shipped');
+    // Two requests, in case the limit's window ends after the first.
+    expect([(await fetch(url)).status, (await fetch(url)).status]).toContain(429);
   });
 });
