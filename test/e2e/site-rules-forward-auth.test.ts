@@ -64,8 +64,8 @@ async function servePage(request: IncomingMessage, response: ServerResponse): Pr
   await gate;
   if (request.url?.endsWith('/missing')) return void response.writeHead(404).end('missing');
   const isSame = headers.etag !== undefined && request.headers['if-none-match'] === headers.etag;
-  const { 'x-who': who, cookie, 'x-api-key': apiKey } = request.headers;
-  const page = `for ${who ?? cookie ?? apiKey}${body}`;
+  const { 'x-who': who, cookie, 'x-api-key': apiKey, 'x-badge': badge } = request.headers;
+  const page = `for ${who ?? cookie ?? apiKey ?? badge}${body}`;
   response.writeHead(isSame ? 304 : 200, headers).end(isSame ? undefined : page);
 }
 
@@ -90,6 +90,7 @@ beforeAll(async () => {
     cache,
     ...more,
   });
+  const sharing = { ...cache, shareWithCredentials: true };
   const asking = (id: string) => route(id, { forwardAuth: { ...forwardAuth, pool: id } });
   product = await startProduct({
     env: { ROUNDEL_ACCESS_LOG: 'all' },
@@ -116,8 +117,9 @@ beforeAll(async () => {
           cache: { ...cache, key: { headers: ['X-Role'] } },
         }),
         route('session', { forwardAuth: uncopied }),
-        route('files', { forwardAuth: uncopied, request: { removeHeaders: ['Cookie'] } }),
-        route('harmless', { forwardAuth: uncopied, cache: { ...cache, shareWithCookies: true } }),
+        route('keyless', { forwardAuth: uncopied, cache: sharing }),
+        route('files', { forwardAuth: uncopied, cache: sharing, request: { removeHeaders: ['Cookie'] } }),
+        route('harmless', { forwardAuth: uncopied, cache: { ...sharing, shareWithCookies: true } }),
         route('token', { forwardAuth: { ...forwardAuth, copyHeaders: ['Authorization'] } }),
         route('edited', {
           request: {
@@ -424,17 +426,20 @@ describe('the cache', () => {
     }
   });
 
-  it.each(['cookie', 'x-api-key'])(
-    'without copied headers, shares no page that %s may select',
-    async (name) => {
-      const as = (path: string, user: string) => send(path, user, { headers: { [name]: `id=${user}` } });
-      const path = controlled(`/session/${name}`, 'max-age=600');
-      // This client shows the origin nothing, so its page is stored.
-      await hit(path, 'joe');
-      for (const user of ['ann', 'ann', 'bob', 'ann'])
-        expect((await as(path, user)).body.toString()).toBe(`for id=${user}`);
-    },
-  );
+  it.each([
+    ['session', 'cookie'],
+    ['session', 'x-api-key'],
+    ['session', 'x-badge'],
+    ['keyless', 'cookie'],
+  ])('without copied headers, /%s shares no page that %s may select', async (route, name) => {
+    const as = (path: string, user: string) => send(path, user, { headers: { [name]: `id=${user}` } });
+    const path = controlled(`/${route}/${name}`, 'max-age=600');
+    for (const user of ['ann', 'ann', 'bob', 'ann']) {
+      const { body, headers } = await as(path, user);
+      expect(body.toString()).toBe(`for id=${user}`);
+      expect(headers['cache-status']).toContain('detail=authorization');
+    }
+  });
 
   it.each([
     ['/session/asset', 'public, max-age=600'],
