@@ -151,7 +151,12 @@ async function startProcesses(
   const wrangler = readWranglerConfig();
   const compatibilityFlags = [...wrangler.compatibilityFlags, ...(options.compatibilityFlags ?? [])];
   const withSources = sourceFrames(bundle);
-  const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => control(path, call));
+  // Until then the port is unknown, or may belong to another program.
+  let onReady: (control: Control) => void = () => {};
+  const ready = new Promise<Control>((resolve) => {
+    onReady = resolve;
+  });
+  const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => (await ready)(path, call));
   const processes = await EdgeProcesses.create({
     roles,
     state,
@@ -214,6 +219,7 @@ async function startProcesses(
   try {
     // At once: those that call the objects of the first are ready when it is.
     const [first, ...others] = await Promise.all([start(0), ...roles.slice(1).map((_, i) => start(i + 1))]);
+    onReady(control);
     return {
       ports: processes.ports,
       redisPort: processes.redisPort,

@@ -85,8 +85,8 @@ const connectionsService = (script: string, wrangler: WranglerConfig) => `(name 
     ))`;
 
 const SLICE_BINDINGS = [
-  '(name = "SLICE_FOLDER", service = "slices")',
-  '(name = "SLICE_KEEPER", service = "slice-keeper")',
+  '(name = "ROUNDEL_SLICE_FOLDER", service = "slices")',
+  '(name = "ROUNDEL_SLICE_KEEPER", service = "slice-keeper")',
 ];
 
 const sliceServices = ({ folder, address, key }: NonNullable<WorkerdConfigInput['slices']>) => [

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isOwnBinding } from '../../core/origins/binding.ts';
 import { onMiniflare } from '../support/on-miniflare.ts';
 import { startProduct } from '../support/product.ts';
 import { SLICES_ENTRY, type SliceCalls, sliceCalls } from '../support/slice-calls.ts';
@@ -150,6 +151,14 @@ it('keeps the most recently read slices within cache.slicesBytesMax', async ({ o
   await product.configure(limitOf(0));
   await waitUntil(() => stored() === '');
   await expect(put('f')).rejects.toThrow('cache.slicesBytesMax');
+});
+
+it('does not let a backend lead to the folder or its keeper', async ({ onTestFinished }) => {
+  const product = await startProduct();
+  onTestFinished(product.stop);
+  const capnp = readFileSync(join(product.stateDir, 'workerd.capnp'), 'utf8');
+  const bindings = [...capnp.matchAll(/name = "(\w+)", service = "slice/g)].map(([, name = '']) => name);
+  expect(bindings.map(isOwnBinding)).toEqual([true, true]);
 });
 
 it('is no store without a binding, or with a variable of its name', async ({ onTestFinished }) => {

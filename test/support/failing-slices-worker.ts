@@ -9,7 +9,7 @@ export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } f
 
 const fetch: typeof product.fetch = async (request, env, context) => {
   const fault = request.headers.get('x-test-slices');
-  const { SLICE_FOLDER: folder } = env as SliceStoreEnv;
+  const { ROUNDEL_SLICE_FOLDER: folder } = env as SliceStoreEnv;
   if (fault === null || folder === undefined) return product.fetch(request, env, context);
   if (fault === 'no-memory') {
     const memory = edgeOf(env).budget.open();
@@ -20,7 +20,7 @@ const fetch: typeof product.fetch = async (request, env, context) => {
     fetch: (url: string, init?: RequestInit) =>
       fault === 'down' || init?.method === 'PUT' ? Promise.reject(new Error(fault)) : folder.fetch(url, init),
   };
-  const faulty = { ...env, SLICE_FOLDER: failing as Fetcher };
+  const faulty = { ...env, ROUNDEL_SLICE_FOLDER: failing as Fetcher };
   return product.fetch(request, faulty, context);
 };
 

@@ -3,7 +3,13 @@
 
 import { free } from '../../core/cache/coalescing/segments.ts';
 import { requestControlOf } from '../../core/cache/serving/reuse.ts';
-import { type Head, type Slice, SUBREQUESTS_MAX, sliceAt } from '../../core/cache/storing/slices.ts';
+import {
+  type Head,
+  SLICE_BYTES,
+  type Slice,
+  SUBREQUESTS_MAX,
+  sliceAt,
+} from '../../core/cache/storing/slices.ts';
 import { namesDirective } from '../../core/http/caching/cache-control.ts';
 import { type ByteRange, rangeBytes } from '../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
@@ -22,6 +28,8 @@ const LOCK_WAIT_MS = 20_000;
 const HOLD_MS = 250;
 const MEMORY_WAIT_MS = 1_000;
 const MEMORY_POLL_MS = 20;
+/** Larger writes take less CPU time. After a slice, the stall limit gives even a slow client the time for one. */
+const LONG_WRITE_BYTES = 524_288;
 
 /** Why slices are not used for the rest of a download. */
 export type SliceBypass = 'slices-unavailable' | 'no-memory' | 'too-many-slices';
@@ -43,6 +51,7 @@ export class SliceReader {
   /** The next byte to send, and the last. */
   #at: number;
   readonly #last: number;
+  readonly #first: number;
   #bypass: SliceBypass | null = null;
   #piece: Uint8Array | null = null;
   #subrequests = 0;
@@ -56,6 +65,7 @@ export class SliceReader {
     this.#memory = memory;
     this.#at = range.first;
     this.#last = range.last;
+    this.#first = range.first;
   }
 
   /** Opens what comes next. Pass the result to `send`. */
@@ -104,12 +114,14 @@ export class SliceReader {
       isStored = hasSucceeded;
     });
     const timer = setInterval(() => isStored && this.#memory.pressure !== 'none' && drop(), HOLD_MS);
-    this.#piece ??= new Uint8Array(Math.min(WRITE_BYTES_MAX, this.#last + 1 - this.#at));
+    const isLong = this.#at - this.#first >= SLICE_BYTES && this.#memory.pressure === 'none';
+    const step = Math.min(isLong ? LONG_WRITE_BYTES : WRITE_BYTES_MAX, this.#last + 1 - this.#at);
+    if (this.#piece?.length !== step) this.#piece = new Uint8Array(step);
     while (isHeld && this.#at < end && !download.isBroken) {
       const piece = this.#piece.subarray(0, end - this.#at);
       piece.set(bytes.subarray(this.#at - first, this.#at - first + piece.byteLength));
       this.#at += piece.byteLength;
-      await download.write(piece);
+      await download.write(piece, undefined, step);
     }
     clearInterval(timer);
     if (this.#at > this.#last) await download.close();

@@ -50,9 +50,9 @@ export class Download {
   }
 
   /** Resolves when the client has taken the bytes, or the download is broken. */
-  async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers): Promise<void> {
-    for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += WRITE_BYTES_MAX) {
-      await this.#client.write(bytes.subarray(at, at + WRITE_BYTES_MAX), isBlockingOthers).catch(this.#fail);
+  async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers, step = WRITE_BYTES_MAX): Promise<void> {
+    for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += step) {
+      await this.#client.write(bytes.subarray(at, at + step), isBlockingOthers).catch(this.#fail);
     }
   }
 

@@ -5,9 +5,9 @@ import { within } from '../../../runtime/waiting.ts';
 export interface SliceStoreEnv {
   readonly ROUNDEL_SLICES?: R2Bucket;
   /** workerd's disk service for `slices` in the state directory. */
-  readonly SLICE_FOLDER?: Fetcher;
+  readonly ROUNDEL_SLICE_FOLDER?: Fetcher;
   /** Limits the size of that folder: local/workerd/slice-keeper.ts. */
-  readonly SLICE_KEEPER?: Fetcher;
+  readonly ROUNDEL_SLICE_KEEPER?: Fetcher;
 }
 
 export interface SliceStore {
@@ -25,8 +25,8 @@ const REPORT_TIMEOUT_MS = 100;
 /** Returns undefined without a binding. */
 export function sliceStoreOf({
   ROUNDEL_SLICES: bucket,
-  SLICE_FOLDER: folder,
-  SLICE_KEEPER: keeper,
+  ROUNDEL_SLICE_FOLDER: folder,
+  ROUNDEL_SLICE_KEEPER: keeper,
 }: SliceStoreEnv): SliceStore | undefined {
   // A plain variable with that name is not a bucket.
   if (typeof bucket?.createMultipartUpload === 'function') return inBucket(bucket);
@@ -55,12 +55,22 @@ function inFolder(folder: Fetcher, keeper: Fetcher): SliceStore {
     within(tell('use', name, length), REPORT_TIMEOUT_MS).catch(() => null);
   return {
     async get(name, length) {
-      const response = await folder.fetch(`http://slices/${name}`);
-      if (!response.ok || Number(response.headers.get('Content-Length')) !== length + CHECKSUM_BYTES)
-        return void (await response.body?.cancel());
-      const [file] = await Promise.all([response.arrayBuffer(), reportUse(name, length)]);
-      const bytes = new Uint8Array(file, 0, length);
-      return new DataView(file).getUint32(length) === (await checksumOf(name, bytes)) ? bytes : undefined;
+      const { ok, headers, body } = await folder.fetch(`http://slices/${name}`);
+      const size = length + CHECKSUM_BYTES;
+      if (!ok || body === null || Number(headers.get('Content-Length')) !== size)
+        return void (await body?.cancel());
+      // `arrayBuffer` would take a third more CPU time.
+      const reader = body.getReader({ mode: 'byob' });
+      const [{ value: file }] = await Promise.all([
+        reader.readAtLeast(size, new Uint8Array(size)),
+        reportUse(name, length),
+      ]);
+      await reader.cancel();
+      if (file?.length !== size) return undefined;
+      const bytes = file.subarray(0, length);
+      return new DataView(file.buffer).getUint32(length) === (await checksumOf(name, bytes))
+        ? bytes
+        : undefined;
     },
     async put(name, bytes) {
       const room = await within(tell('admit', name, bytes.length), ADMIT_TIMEOUT_MS);
