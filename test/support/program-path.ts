@@ -13,7 +13,9 @@ const PROGRAMS = {
   },
   // Debian has no Consul, so its test is skipped under CI too.
   consul: { variable: 'ROUNDEL_TEST_CONSUL', aliases: [] },
+  curl: { variable: 'ROUNDEL_TEST_CURL', aliases: [] },
   dnsmasq: { variable: 'ROUNDEL_TEST_DNSMASQ', aliases: [] },
+  ffmpeg: { variable: 'ROUNDEL_TEST_FFMPEG', aliases: [] },
   haproxy: { variable: 'ROUNDEL_TEST_HAPROXY', aliases: [] },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
   'oauth2-proxy': { variable: 'ROUNDEL_TEST_OAUTH2_PROXY', aliases: [] },
