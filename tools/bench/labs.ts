@@ -20,6 +20,13 @@ import { runForwardAuth } from './forward-auth/run-forward-auth.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
 import { largeConfigTable, runLargeConfig, TABLES } from './large-config/run-large-config.ts';
+import {
+  addLargeFilesOptions,
+  SCENARIOS as LARGE_FILES,
+  type LargeFilesFlags,
+  largeFilesTable,
+  runLargeFiles,
+} from './large-files/run-large-files.ts';
 import { withCostliest } from './live/costliest.ts';
 import { addLiveOptions, type LiveFlags, liveInputs } from './live/live-options.ts';
 import { livePlots } from './live/live-plots.ts';
@@ -210,6 +217,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'its bodies are long',
     workloads: ['a download and an upload of 1 GiB (--quick: 256 MiB)'],
     run: withOutput(runStreams, streamsTable, streamsPlots),
+  },
+  'large-files': {
+    summary: 'origin traffic, CPU time, memory and wrong bytes with large files in slices, beside nginx',
+    notInQuick: 'its bodies are long',
+    addOptions: addLargeFilesOptions,
+    workloads: LARGE_FILES.map(({ name, summary }) => `${name.padEnd(8)} ${summary}`),
+    run: withOutput(
+      (flags, own: LargeFilesFlags) => runLargeFiles({ ...own, ...flags }),
+      largeFilesTable,
+      ({ numbers }) => [goalsPlot('Large files', numbers)],
+    ),
   },
   overload: {
     summary: 'origin fetches, failures and memory under spikes and faults, beside nginx and Varnish',
