@@ -10,6 +10,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   'roundel.json': 'the configuration, which ships with the Worker',
   'worker.test.ts': 'tests, with vitest on miniflare',
   'worker.ts': 'the Worker',
+  'wrangler.toml': 'the deployment; shows how to add an R2 bucket for caching large files',
 };
 
 /** @param from the folder in which the user types the commands */

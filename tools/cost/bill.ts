@@ -1,10 +1,11 @@
 // Computes a month's bill from the measured unit cost of each operation and its rate. All causes share the plan's
 // included usage, so each line pays a proportional part of the charge.
 
+import { SLICE_BYTES } from '../../core/cache/storing/slices.ts';
 import { awakeSecondsOf, workOf } from './measure/steady-traffic.ts';
 import { add, type GroupCosts, NO_WORK, scale, type UnitCosts, type Work } from './measure/unit-costs.ts';
 import type { Account } from './meter/protocol.ts';
-import { MONTH_SECONDS, OBJECT_GB, PLAN_DOLLARS, PRICES, type Priced } from './prices.ts';
+import { MONTH_SECONDS, OBJECT_GB, PLAN_DOLLARS, PRICES, type Priced, R2_STORAGE } from './prices.ts';
 import { DEFAULT_TRAFFIC, type Rates, ratesOf, type Traffic } from './traffic.ts';
 
 export interface Line {
@@ -37,7 +38,21 @@ interface Cause {
 
 export function computeBill(traffic: Traffic, takes: UnitCosts): Bill {
   const requests = traffic.rps + traffic.pairReads + traffic.pairWrites;
-  return billOf(causesOf(traffic, takes), requests, traffic.cpuMs);
+  return billOf(causesOf(traffic, takes), requests, traffic.cpuMs, r2LinesOf(traffic));
+}
+
+const slicesPerSecond = (gbPerMonth = 0): number => (gbPerMonth * 1e9) / SLICE_BYTES / MONTH_SECONDS;
+
+/** With a lifecycle rule of 30 days, the bucket holds the fills of one month. */
+function r2LinesOf({ slicedGb = 0, slicedFillGb = 0 }: Traffic): Line[] {
+  const stored = Math.ceil(slicedFillGb);
+  const dollars = toCents(Math.max(0, stored - R2_STORAGE.includedGb) * R2_STORAGE.perGbMonth);
+  return [
+    ...(stored > 0 ? [{ name: 'slices: storage', amount: stored, unit: 'GB-months', dollars }] : []),
+    ...linesOf('r2Writes', [['slices: writes', slicesPerSecond(slicedFillGb)]]),
+    // A missing slice is looked for a second time, under its lease.
+    ...linesOf('r2Reads', [['slices: reads', slicesPerSecond(slicedGb + slicedFillGb)]]),
+  ];
 }
 
 /** Extrapolates the metered usage to a month, with a line for each class of objects. */
@@ -51,7 +66,7 @@ export function billOfAccount(account: Account, rps: number): Bill {
   return billOf(causes, rps, DEFAULT_TRAFFIC.cpuMs);
 }
 
-function billOf(causes: readonly Cause[], requests: number, cpuMs: number): Bill {
+function billOf(causes: readonly Cause[], requests: number, cpuMs: number, r2: readonly Line[] = []): Bill {
   const floor = [
     { name: 'plan Workers Paid', amount: 1, unit: 'month', dollars: PLAN_DOLLARS },
     ...linesOf('requests', [['requests', requests]]),
@@ -77,6 +92,7 @@ function billOf(causes: readonly Cause[], requests: number, cpuMs: number): Bill
         (awakeSeconds + CALL_SECONDS * work.calls) * OBJECT_GB,
       ]),
     ),
+    ...r2,
   ].sort((a, b) => b.dollars - a.dollars || b.amount - a.amount);
   const total = [...floor, ...lines].reduce((sum, { dollars }) => sum + dollars, 0);
   return { total: toCents(total), floor, lines };
@@ -117,6 +133,12 @@ function causesOf(traffic: Traffic, takes: UnitCosts): Cause[] {
     { name: 'lookups of responses', work: scale(responses.lookup, rates.lookups), awakeSeconds: 0 },
     { name: 'stored responses', work: fills, awakeSeconds: 0 },
     { name: 'crawl detection', work: { ...NO_WORK, rowsWritten: rates.crawlRows }, awakeSeconds: 0 },
+    // One call takes the lease on a missing slice, and one releases it.
+    {
+      name: 'leases of slices',
+      work: { ...NO_WORK, calls: 2 * slicesPerSecond(traffic.slicedFillGb) },
+      awakeSeconds: 0,
+    },
     { name: 'shards of responses', ...overheadOf(responses, responses.lookup, cacheGroups, rates.lookups) },
     { name: 'key-value calls', work: kvWork, awakeSeconds: 0 },
     { name: 'shards of key-value data', ...overheadOf(kv, kv.read, pairGroups, pairReads + pairWrites) },

@@ -70,6 +70,13 @@ const program = new Command('cost')
   .option('--cache-groups <count>', 'shards.cache.count', number(1, 256, true), 1)
   .addOption(replicas('--pair-replicas <count>', 'shards.replicas: copies of key-value data'))
   .option('--pair-groups <count>', 'shards.count', number(1, 256, true), 1)
+  .option('--sliced-gb <number>', 'GB of large files that are served from slices a month', number(0, 1e9), 0)
+  .option(
+    '--sliced-fill-gb <number>',
+    'GB of them that come from the origin, and stay in R2 for 30 days',
+    number(0, 1e9),
+    0,
+  )
   .option('--measure', 'measure what each thing takes and store the result (takes minutes)', false)
   .option('--json', 'print one JSON value', false)
   .showSuggestionAfterError(false)

@@ -9,6 +9,8 @@
 // dimension" and shows it for calls and duration; rows are taken to be rounded too, which adds less than $1. Logs are
 // charged by the GB (https://developers.cloudflare.com/observability/pricing/), and 50 GB are included. As
 // wrangler.toml has it only errors and warnings are written, so they do not appear on the bill.
+// R2's standard storage is from https://developers.cloudflare.com/r2/pricing/: a put is an operation of class A, a get one
+// of class B, usage is rounded up to whole millions and GB-months, and egress is free.
 
 export interface Price {
   /** The unit that is counted, as shown on the bill. */
@@ -29,7 +31,11 @@ export const PRICES = {
   awake: { unit: 'GB-s', included: 400e3, perMillion: 12.5, isRounded: true },
   rowsWritten: { unit: 'rows', included: 50e6, perMillion: 1, isRounded: true },
   rowsRead: { unit: 'rows', included: 25e9, perMillion: 0.001, isRounded: true },
+  r2Writes: { unit: 'class A operations', included: 1e6, perMillion: 4.5, isRounded: true },
+  r2Reads: { unit: 'class B operations', included: 10e6, perMillion: 0.36, isRounded: true },
 } as const satisfies Record<string, Price>;
+
+export const R2_STORAGE = { includedGb: 10, perGbMonth: 0.015 };
 
 export type Priced = keyof typeof PRICES;
 

@@ -41,6 +41,9 @@ export interface Traffic {
   readonly cacheGroups: number;
   readonly pairReplicas: number;
   readonly pairGroups: number;
+  /** GB a month that clients get from slices, and that are fetched from the origin into slices. */
+  readonly slicedGb?: number;
+  readonly slicedFillGb?: number;
 }
 
 export const DEFAULT_TRAFFIC: Traffic = {

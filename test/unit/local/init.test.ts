@@ -205,6 +205,19 @@ it.each(['wrangler.toml', 'docs/examples/own-worker/wrangler.toml'])(
   },
 );
 
+it.each(['wrangler.toml', 'docs/examples/own-worker/wrangler.toml'])(
+  '%s binds the bucket that its commands create, once that is uncommented',
+  (file) => {
+    const text = read(repository, file);
+    const uncommented = text.replace(/^# \[\[r2_buckets\]\]\n(# .*\n)+/gm, (block) =>
+      block.replaceAll('# ', ''),
+    );
+    const [, bucket] = /bucket create (\S+)\n.*bucket lifecycle add \1 \S+ --expire-days/.exec(text) ?? [];
+    expect(parse(text).r2_buckets).toBeUndefined();
+    expect(parse(uncommented).r2_buckets).toContainEqual({ binding: 'ROUNDEL_SLICES', bucket_name: bucket });
+  },
+);
+
 it('.dev.vars.example names every token and secret', () => {
   const names = (path: string) => new Set(read(repository, path).match(/ROUNDEL_\w+_(TOKEN|SECRET)/g));
   expect(names('.dev.vars.example')).toEqual(names('worker/types/env.ts'));

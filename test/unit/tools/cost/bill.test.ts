@@ -55,6 +55,23 @@ describe('the estimated bill', () => {
     });
   });
 
+  it.each([
+    [{}, {}],
+    [
+      { slicedGb: 1_000, slicedFillGb: 10 },
+      { storage: 0, writes: 0, reads: 0 },
+    ],
+    // 1.19 million writes, 1 included; 25.03 million reads, 10 included; 5,002 GB-months, 10 included.
+    [
+      { slicedGb: 100_000, slicedFillGb: 5_001.5 },
+      { storage: 74.88, writes: 4.5, reads: 5.76 },
+    ],
+  ])('charges for slices in R2: %o', (slices, due) => {
+    const { lines } = computeBill({ ...traffic, ...slices }, takes);
+    const ofSlices = lines.filter(({ name }) => name.startsWith('slices: '));
+    expect(Object.fromEntries(ofSlices.map(({ name, dollars }) => [name.slice(8), dollars]))).toEqual(due);
+  });
+
   it('charges for what exceeds the included amounts', () => {
     // 259.2 million requests, 10 included, at $0.30; 388.8 million ms, 30 included, at $0.02.
     const { floor } = computeBill({ ...traffic, rps: 100, cachedShare: 0 }, takes);
