@@ -1,7 +1,7 @@
 // Reads a response body, from an origin or from the cache, piece by piece with an idle timeout. All pieces share one
 // buffer, so a piece must be used before the next one is read. Also declares the options for relaying a body to a
 // client and buffering it for the cache.
-import { free, type Segments } from '../../../core/cache/coalescing/segments.ts';
+import type { Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
 import type { TransferHold } from '../../../core/overload/transfer-hold.ts';
@@ -63,7 +63,6 @@ export class BodySource {
     if (typeof result === 'string') return { type: 'cut', reason: result };
     const { done, value } = result;
     if (done) {
-      if (value) free(value);
       // A cancelled reader ends like one that has read everything. Only the length shows the difference.
       const isShort = this.#receivedBytes < (this.#lengthBytes ?? 0);
       return isShort ? { type: 'cut', reason: 'origin-aborted' } : { type: 'end' };
