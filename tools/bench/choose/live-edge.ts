@@ -14,6 +14,8 @@ import { HOST } from './mock-origins.ts';
 
 export interface LiveEdge {
   readonly ports: readonly number[];
+  /** Rejects when workerd has ended. */
+  readonly ended: Promise<never>;
   /** Resolves when every isolate uses the configuration. */
   configure(config: ConfigDocument): Promise<void>;
   stop(): Promise<void>;
@@ -26,7 +28,7 @@ export async function startLiveEdge(isolates: number): Promise<LiveEdge> {
     state.release();
     removeFolder(folder);
   };
-  const { ports, control, workerd } = await serveEdge({
+  const { ports, control, workerd, processes } = await serveEdge({
     state,
     host: HOST,
     ports: new Array(isolates).fill(0),
@@ -35,8 +37,14 @@ export async function startLiveEdge(isolates: number): Promise<LiveEdge> {
     remove();
     throw error instanceof StartError ? new InputError(`Cannot run --live: ${error.message}`) : error;
   });
+  const ended = Promise.race(processes.map(({ first }) => first.exited)).then((why) => {
+    throw new InputError(`Cannot finish --live: workerd has ended (${why})`);
+  });
+  // The rejection matters only during a round.
+  ended.catch(() => {});
   return {
     ports,
+    ended,
     async configure(config) {
       const { version } = await clientOf(control).putConfig(config);
       for (const port of ports) {

@@ -12,10 +12,16 @@ export interface Target {
   readonly agent: Agent;
   /** The route's path, without a slash at the end. */
   readonly path: string;
+  /** No further requests are sent once it is aborted. */
+  readonly signal: AbortSignal;
+  onLatency?(ms: number): void;
 }
 
 /** Resolves with the latencies of the answered requests after the warm-up. */
-export async function sendTrace(trace: Trace, { ports, agent, path }: Target): Promise<number[]> {
+export async function sendTrace(
+  trace: Trace,
+  { ports, agent, path, signal, onLatency }: Target,
+): Promise<number[]> {
   const cookies = new Map<string, string>();
   const latenciesMs: number[] = [];
   const send = (number: number, dueAt: number) =>
@@ -27,8 +33,11 @@ export async function sendTrace(trace: Trace, { ports, agent, path }: Target): P
       request({ host: HOST, port, agent, path: `${path}/${number}`, headers }, (response) => {
         const issued = response.headers['set-cookie']?.find((line) => line.startsWith(COOKIE));
         if (client && issued) cookies.set(client, issued.split(';')[0] as string);
-        if (response.statusCode === 200 && number >= trace.warmUp)
-          latenciesMs.push(performance.now() - dueAt);
+        const ms = performance.now() - dueAt;
+        if (response.statusCode === 200 && number >= trace.warmUp) {
+          latenciesMs.push(ms);
+          onLatency?.(ms);
+        }
         response.resume();
       })
         // A request without a response is not among the answered ones, and so counts as failed.
@@ -41,6 +50,7 @@ export async function sendTrace(trace: Trace, { ports, agent, path }: Target): P
   for (const [number, atMs] of trace.atMs.entries()) {
     const dueAt = startedAt + atMs;
     while (performance.now() < dueAt) await pause(Math.max(0, dueAt - performance.now()));
+    if (signal.aborted) break;
     pending.push(send(number, dueAt));
   }
   await Promise.all(pending);

@@ -46,8 +46,8 @@ export interface LiveOptions {
   readonly quick: boolean;
   /** Of each cell; null for the default. */
   readonly seconds: number | null;
-  /** With more rounds than the cells need, more of them are repeated. */
-  readonly roundsMin?: number;
+  /** Requests per second of all cells that run at once. Default: `RATE_MAX`. */
+  readonly rateMax?: number;
   readonly progress: (line: string) => void;
 }
 
@@ -70,6 +70,10 @@ const REQUESTS = 1_000;
 const SECONDS_MAX = 60;
 const WARM_UP_MS_MIN = 1_000;
 const PROBE_EVERY_MS = 100;
+/** A round is given up if the edge's own p99 is above both: this part of the expected p99, and this time. */
+const OVERHEAD_RATIO = 0.15;
+const OVERHEAD_MS_MIN = 100;
+const HALVINGS_MAX = 2;
 const WARM_UP_SERVICES = 4;
 const SIMULATIONS = 16;
 /** A cell is not repeated once the standard error of its p99 is below this fraction. */
@@ -85,16 +89,16 @@ export function checkLive({ isolates }: Model): void {
 export async function runLive(
   real: Model,
   settings: readonly NamedSetting[],
-  { seed, quick, seconds, roundsMin = 1, progress }: LiveOptions,
+  { seed, quick, seconds, rateMax = RATE_MAX, progress }: LiveOptions,
 ): Promise<LiveResult> {
-  const slowMotion = Math.max(1, real.rate / RATE_MAX);
+  const slowMotion = Math.max(1, real.rate / rateMax);
   const model = inSlowMotion(real, slowMotion);
   const { rate } = model;
   const warmUpSeconds = Math.max(WARM_UP_MS_MIN, WARM_UP_SERVICES * typicalMs(model)) / 1_000;
   const usual = Math.min(SECONDS_MAX, Math.max(REQUESTS / rate, 2 * warmUpSeconds)) / (quick ? 2 : 1);
   const length = { warmUp: Math.floor(rate * warmUpSeconds), requests: Math.ceil(rate * (seconds ?? usual)) };
   const trace = liveTrace(model, length, seed);
-  const atOnce = Math.max(1, Math.floor(Math.min(RATE_MAX / rate, BACKENDS_MAX / model.servers.length)));
+  const atOnce = Math.max(1, Math.floor(Math.min(rateMax / rate, BACKENDS_MAX / model.servers.length)));
   const simulations = settings.map((setting) =>
     Array.from({ length: SIMULATIONS }, (_, i) =>
       simulateRun(modelFor(model, setting), setting, trace, seed + i),
@@ -103,9 +107,13 @@ export async function runLive(
   const deviations = simulations.map((runs) =>
     standardDeviation(runs.flatMap(({ p99Ms }) => (p99Ms ? Math.log(p99Ms) : []))),
   );
-  const repeats = repeatsOf(deviations, atOnce * Math.max(roundsMin, Math.ceil(settings.length / atOnce)));
+  const repeats = repeatsOf(deviations, atOnce * Math.ceil(settings.length / atOnce));
   const planned = settings.flatMap((setting, i) => new Array<NamedSetting>(repeats[i] ?? 1).fill(setting));
-  const rounds = Math.ceil(planned.length / atOnce);
+  const typicalP99Ms = quantile(
+    simulations.flat().flatMap(({ p99Ms }) => p99Ms ?? []),
+    0.5,
+  );
+  const overheadMsMax = Math.max(OVERHEAD_MS_MIN, OVERHEAD_RATIO * (typicalP99Ms || 0));
   const roundSeconds = (trace.atMs.at(-1) ?? 0) / 1_000 + 2;
 
   progress('choose: starting workerd');
@@ -115,14 +123,24 @@ export async function runLive(
   try {
     const edge = await startLiveEdge(model.isolates);
     try {
-      for (let round = 0; round < rounds; round++) {
-        progress(
-          `choose: live, round ${round + 1} of ${rounds}, ${Math.ceil((rounds - round) * roundSeconds)} s left`,
-        );
-        const own = planned.filter((_, i) => i % rounds === round);
-        const result = await runRound(round, model, trace, own, edge, mocks);
-        measured.push(...result.measured);
-        overheadMs = Math.max(overheadMs, result.overheadMs / slowMotion);
+      for (let round = 0, size = atOnce, halvings = 0; measured.length < planned.length; round++) {
+        const left = planned.slice(measured.length);
+        const rounds = Math.ceil(left.length / size);
+        const own = left.slice(0, Math.ceil(left.length / rounds));
+        progress(`choose: live, about ${Math.ceil(rounds * roundSeconds)} s left`);
+        const limitMs = own.length > 1 && halvings < HALVINGS_MAX ? overheadMsMax : Number.POSITIVE_INFINITY;
+        const result = await Promise.race([
+          edge.ended,
+          runRound({ round, model, trace, limitMs }, own, edge, mocks),
+        ]);
+        if (result === null) {
+          progress('choose: this machine does not keep up, so fewer strategies run at once');
+          size = Math.ceil(own.length / 2);
+          halvings++;
+        } else {
+          measured.push(...result.measured);
+          overheadMs = Math.max(overheadMs, result.overheadMs / slowMotion);
+        }
       }
     } finally {
       await edge.stop();
@@ -196,14 +214,21 @@ interface Measured {
   readonly run: Run;
 }
 
+interface Round {
+  readonly round: number;
+  readonly model: Model;
+  readonly trace: Trace;
+  /** For the p99 of the edge's own delay. */
+  readonly limitMs: number;
+}
+
+/** Null if the round was given up, because its figures would be those of the machine and not of the strategies. */
 async function runRound(
-  round: number,
-  model: Model,
-  trace: Trace,
+  { round, model, trace, limitMs }: Round,
   settings: readonly NamedSetting[],
   edge: LiveEdge,
   mocks: MockOrigins,
-): Promise<{ measured: Measured[]; overheadMs: number }> {
+): Promise<{ measured: Measured[]; overheadMs: number } | null> {
   const cells = settings.map((setting, number) => {
     const { strategy, scenario } = setting;
     const own = modelFor(model, setting);
@@ -227,24 +252,30 @@ async function runRound(
   };
   await edge.configure(config);
   const agent = new Agent({ keepAlive: true });
-  const send = (id: string, own: Trace) => sendTrace(own, { ports: edge.ports, agent, path: `/${id}` });
-  const probes = Math.ceil(((trace.atMs.at(-1) ?? 0) + WARM_UP_MS_MIN) / PROBE_EVERY_MS) + 1;
+  const givingUp = new AbortController();
+  const target = { ports: edge.ports, agent, signal: givingUp.signal };
+  const count = Math.ceil(((trace.atMs.at(-1) ?? 0) + WARM_UP_MS_MIN) / PROBE_EVERY_MS) + 1;
+  const probes = {
+    ...trace,
+    warmUp: WARM_UP_MS_MIN / PROBE_EVERY_MS,
+    atMs: Float64Array.from({ length: count }, (_, i) => i * PROBE_EVERY_MS),
+    isolates: Uint16Array.from({ length: count }, (_, i) => i % edge.ports.length),
+    keys: new Array(count).fill(''),
+  };
+  let late = 0;
+  const onLatency = (ms: number) => {
+    if (ms > limitMs && ++late > count / 100) givingUp.abort();
+  };
   try {
     const [overheads, ...measured] = await Promise.all([
-      send('instant', {
-        ...trace,
-        warmUp: WARM_UP_MS_MIN / PROBE_EVERY_MS,
-        atMs: Float64Array.from({ length: probes }, (_, i) => i * PROBE_EVERY_MS),
-        isolates: Uint16Array.from({ length: probes }, (_, i) => i % edge.ports.length),
-        keys: new Array(probes).fill(''),
-      }),
+      sendTrace(probes, { ...target, path: '/instant', onLatency }),
       ...cells.map(async ({ setting, origins, id }, i) => {
         // All cells have the same trace, and would otherwise send each request at the same moment.
         await pause((i * WARM_UP_MS_MIN) / cells.length);
-        return { setting, run: runOf(await send(id, trace), trace, origins) };
+        return { setting, run: runOf(await sendTrace(trace, { ...target, path: `/${id}` }), trace, origins) };
       }),
     ]);
-    return { measured, overheadMs: quantile(overheads, 0.99) };
+    return givingUp.signal.aborted ? null : { measured, overheadMs: quantile(overheads, 0.99) };
   } finally {
     agent.destroy();
   }

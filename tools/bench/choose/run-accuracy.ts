@@ -29,8 +29,10 @@ export interface AccuracyReport extends LabReport<'choose-accuracy'> {
   readonly pools: readonly ChooseReport[];
 }
 
-/** Leaves room to repeat the strategies that choose at random. */
-const ROUNDS = 2;
+/** All cells of a pool run at once, at a rate that takes a small part of one core. */
+const RATE = 10;
+const RATE_MAX = 150;
+const SECONDS = 80;
 const UTILIZATION_MAX = 0.8;
 const DEVIATION_MAX = 0.25;
 
@@ -42,20 +44,20 @@ const all = (value: number, others: Record<string, number> = {}) =>
 export const EXAMPLES: readonly Example[] = [
   {
     name: 'equal',
-    summary: '4 equal backends with 2 workers each, 1 isolate, 55 % utilization',
+    summary: '4 equal backends with 6 workers each, 1 isolate, 54 % utilization',
     pool: { backends: backends({}, {}, {}, {}) },
     flags: {
-      strategy: ['random', 'least-requests', 'peak-ewma'],
-      rate: 22,
-      serviceMs: all(200),
-      concurrency: all(2),
+      strategy: ['random', 'least-requests', 'peak-ewma', 'rendezvous'],
+      rate: RATE,
+      serviceMs: all(1_300),
+      concurrency: all(6),
       isolates: 1,
       slowdown: 1.4,
     },
   },
   {
     name: 'weighted',
-    summary: 'weights 1:2:4, a standby and health checks, 4 isolates, 54 % utilization',
+    summary: 'weights 1:2:4, a standby and health checks, 4 isolates, 52 % utilization',
     pool: {
       backends: backends({ weight: 1 }, { weight: 2 }, { weight: 4 }, { weight: 4, priority: 1 }),
       strategy: { type: 'weighted-round-robin' },
@@ -63,9 +65,9 @@ export const EXAMPLES: readonly Example[] = [
     },
     flags: {
       strategy: ['weighted-random', 'least-requests', 'peak-ewma'],
-      rate: 19,
-      serviceMs: all(400),
-      concurrency: all(8, { b0: 2, b1: 4 }),
+      rate: RATE,
+      serviceMs: all(1_100),
+      concurrency: all(12, { b0: 3, b1: 6 }),
       isolates: 4,
       slowdown: 1.4,
     },
@@ -77,12 +79,12 @@ export const EXAMPLES: readonly Example[] = [
     pool: {
       backends: backends(...new Array(8).fill({ maxInFlight: 3 })),
       strategy: { type: 'maglev', key: ['path'] },
-      queue: { max: 50, timeoutMs: 5_000 },
+      queue: { max: 50, timeoutMs: 10_000 },
     },
     flags: {
-      strategy: ['consistent-hash', 'maglev', 'rendezvous', 'first-available'],
-      rate: 22,
-      serviceMs: all(500, { b6: 750, b7: 750 }),
+      strategy: ['consistent-hash', 'maglev', 'first-available'],
+      rate: RATE,
+      serviceMs: all(1_100, { b6: 1_650, b7: 1_650 }),
       concurrency: all(3),
       isolates: 2,
       slowdown: 1.5,
@@ -105,8 +107,8 @@ export async function runAccuracy(options: LabOptions & AccuracyFlags): Promise<
       described,
       config,
       name,
-      { ...flags, live: true },
-      { ...options, roundsMin: ROUNDS },
+      { ...flags, liveSeconds: SECONDS },
+      { ...options, rateMax: RATE_MAX },
     );
     pools.push({ ...report, config: 'the configuration' });
   }

@@ -101,7 +101,7 @@ export async function compareOn(
   config: Config,
   name: string,
   flags: ChooseFlags,
-  options: LabOptions & Pick<LiveOptions, 'roundsMin'>,
+  options: LabOptions & Pick<LiveOptions, 'rateMax'>,
 ): Promise<ChooseReport> {
   const { seed, quick, progress } = options;
   const { pool, servers, rate, isolates, slowdown } = model;
