@@ -1,4 +1,4 @@
-// The format of an export (backup) file, one JSON object per line (docs/backup.md). Defines the lines, converts the
+// The format of an export (backup) file, one JSON object per line (docs/reference/backup.md). Defines the lines, converts the
 // items of a shard's change feed to them, and validates entries that are read back.
 import type { FeedItem } from '../replication/reads/feed.ts';
 import type { Row } from '../replication/state/store.ts';

@@ -1,5 +1,5 @@
 // Every event that Roundel records. The `EventType` union, alerts, the status, the terminal's lines and the table in
-// docs/api.md derive from this table. After a change, run `npm run docs`.
+// docs/reference/api.md derive from this table. After a change, run `npm run docs`.
 import { counted, plain } from '../text/plain-text.ts';
 import {
   backendEjected,
@@ -168,7 +168,7 @@ export const CATALOGUE = {
   },
   'discovery-failed': {
     severity: 'warning',
-    when: "a lookup of a pool's [discovery](discovery.md) failed; the last list of backends stays",
+    when: "a lookup of a pool's [discovery](load-balancing.md#service-discovery) failed; the last list of backends stays",
     message: ({ subject, reason }: With<'reason'>) =>
       `discovery for pool ${plain(subject)} is failing, so its backends are unchanged: ${plain(reason)}`,
     resolvedBy: 'discovery-recovered',
@@ -244,7 +244,7 @@ export const CATALOGUE = {
   },
   'backend-takes-everything': {
     severity: 'warning',
-    when: 'a backend never sheds load while others in its pool [do](failures.md#load-shedding)',
+    when: 'a backend never sheds load while others in its pool [do](load-balancing.md#load-shedding)',
     message: ({ subject, reason }: With<'reason'>) =>
       `backend ${plain(subject)} may be overloaded: ${plain(reason)}`,
     repeats: 'by-subject',
@@ -258,7 +258,7 @@ export const CATALOGUE = {
   },
   'client-address-ignored': {
     severity: 'warning',
-    when: 'a `CF-Connecting-IP` header was [ignored](http.md#client-ip-address); the subject is the route',
+    when: 'a `CF-Connecting-IP` header was [ignored](reference/http.md#client-ip-address); the subject is the route',
     message: ({ subject, peer, clientIp }: With<'peer' | 'clientIp'>) =>
       `route ${plain(subject)} ignored CF-Connecting-IP from ${plain(peer)} and used ` +
       `${plain(clientIp)} as the client IP: if that is your proxy, add it to request.trustedProxies`,
@@ -307,7 +307,7 @@ export const CATALOGUE = {
 
   'member-lost': {
     severity: 'warning',
-    when: 'a replica [lost its storage](disaster-recovery.md#lost-storage)',
+    when: 'a replica [lost its storage](backup.md#lost-storage)',
     message: ({ shard }: ReplicaEvent) => replicaLost(shard),
     resolvedBy: 'member-readmitted',
   },
@@ -366,7 +366,7 @@ export const CATALOGUE = {
   },
   'shards-changing': {
     severity: 'info',
-    when: 'a [resharding job](resharding.md) has started; `detail.kind` is its kind',
+    when: 'a [resharding job](backup.md#resharding) has started; `detail.kind` is its kind',
     message: ({ kind, to }: With<'kind' | 'to'>) => {
       if (kind === 'restore') return 'a restore has started that will replace all key-value data';
       if (kind === 'rebirth') return "a shard reset has started, keeping the surviving replica's keys";
@@ -388,14 +388,14 @@ export const CATALOGUE = {
   },
   'growth-refused': {
     severity: 'warning',
-    when: '[automatic growth](resharding.md#automatic-growth) is due, but does not fit on the disk',
+    when: '[automatic growth](reference/backup.md#automatic-growth) is due, but does not fit on the disk',
     message: ({ reason }: With<'reason'>) => `automatic growth ${plain(reason)}`,
     endedBy: ['shards-changing'],
     repeats: 'by-type',
   },
   'directory-recovered': {
     severity: 'warning',
-    when: "the Directory's storage was lost or rolled back, and it [recovered](disaster-recovery.md#the-directory)",
+    when: "the Directory's storage was lost or rolled back, and it [recovered](reference/backup.md#the-directory)",
     message: ({ cause, version }: With<'cause' | 'version'>) =>
       `the Directory's storage was ${cause === 'lost' ? 'lost' : 'rolled back'}: it recovered the shard map and configuration ${version}`,
   },
@@ -419,7 +419,7 @@ export const CATALOGUE = {
   },
   'load-shed': {
     severity: 'error',
-    when: '`detail.count` requests got 503 because a shard was [overloaded](status.md)',
+    when: '`detail.count` requests got 503 because a shard was [overloaded](reference/operations.md#roundels-own-faults)',
     message: ({ subject }: With<'count'>) =>
       `requests were shed with 503, because ${plain(subject)} was overloaded`,
     repeats: 'by-type',
@@ -431,7 +431,7 @@ export const CATALOGUE = {
   },
   'cache-bypassed': {
     severity: 'warning',
-    when: '`detail.count` requests bypassed an [unavailable](status.md) shard, or found no `memory`, `slice-store` or `subrequest-budget`',
+    when: '`detail.count` requests bypassed an [unavailable](reference/operations.md#roundels-own-faults) shard, or found no `memory`, `slice-store` or `subrequest-budget`',
     message: ({ subject }: With<'count'>) =>
       `requests bypassed the cache, because ${plain(subject)} was unavailable`,
     repeats: 'by-type',
@@ -444,7 +444,7 @@ export const CATALOGUE = {
   },
   'slicing-paused': {
     severity: 'warning',
-    when: 'the [slices](large-files.md) of `detail.url` keep belonging to other versions, so it passes through for ten minutes',
+    when: 'the [slices](caching.md#large-files) of `detail.url` keep belonging to other versions, so it passes through for ten minutes',
     message: ({ url }: With<'url'>) =>
       `${plain(url)} is not cached for ten minutes, because its ETag keeps changing or its origin ignores ranges`,
   },
@@ -486,14 +486,14 @@ export const CATALOGUE = {
   },
   'clock-set-back': {
     severity: 'info',
-    when: 'all processes were restarted, because the [clock was set back](self-hosting.md#clock-corrections)',
+    when: 'all processes were restarted, because the [clock was set back](reference/operations.md#clock-corrections)',
     message: ({ backMs }: With<'backMs'>) =>
       `the clock was set back by ${formatDuration(backMs)}, so all processes were restarted`,
     isFromHost: true,
   },
   'disk-full': {
     severity: 'error',
-    when: 'the [disk](status.md#full-disk) of the `state` or the `access-log` is full',
+    when: 'the [disk](reference/operations.md#full-disk) of the `state` or the `access-log` is full',
     message: (event: With<'path'>) => `${diskOf(event)} is full`,
     resolvedBy: 'disk-recovered',
     isFromHost: true,
@@ -516,7 +516,7 @@ export const CATALOGUE = {
   },
   'state-removed': {
     severity: 'error',
-    when: 'the [state directory](status.md#removed-state-directory) was removed or replaced while Roundel runs',
+    when: 'the [state directory](backup.md#removed-state-directory) was removed or replaced while Roundel runs',
     message: ({ subject, path }: With<'path'>) =>
       `the state directory ${plain(path || subject)} was removed or replaced, so a restart loses all data`,
     resolvedBy: 'state-present',
@@ -535,7 +535,7 @@ export const CATALOGUE = {
   },
   'file-replaced': {
     severity: 'warning',
-    when: 'a [damaged database file](disaster-recovery.md#damaged-files) was set aside, and its object is rebuilt',
+    when: 'a [damaged database file](backup.md#damaged-files) was set aside, and its object is rebuilt',
     message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
       `the file of ${plain(subject)} was damaged and is replaced: ${plain(reason)} (${plain(path)})`,
     isFromHost: true,
@@ -547,7 +547,7 @@ export const CATALOGUE = {
   },
   'file-damaged': {
     severity: 'error',
-    when: 'a [damaged database file](disaster-recovery.md#damaged-files) stays in use, since too few intact copies are left',
+    when: 'a [damaged database file](backup.md#damaged-files) stays in use, since too few intact copies are left',
     message: ({ subject, reason, path }: With<'reason' | 'path'>) =>
       `the file of ${plain(subject)} is damaged and stays in use, since too few intact copies are left to rebuild it: ${plain(reason)} (${plain(path)})`,
     repeats: 'by-subject',
@@ -561,7 +561,7 @@ export const CATALOGUE = {
   },
   'reload-failed': {
     severity: 'warning',
-    when: 'the `--config` file or a [shipped configuration](library.md#shipping-a-configuration) was rejected',
+    when: 'the `--config` file or a [shipped configuration](cloudflare.md#shipping-a-configuration) was rejected',
     message: ({ subject, path, reason }: With<'path' | 'reason'>) =>
       `reloading ${plain(path || subject)} failed, so the configuration is unchanged: ${plain(reason)}`,
     resolvedBy: 'reload-succeeded',

@@ -2,7 +2,7 @@
 // randomness or await, so the same events give the same effects, and a simulator can replay every fault.
 //
 // Sources: Liskov & Cowling, "Viewstamped Replication Revisited" (2012); Ongaro & Ousterhout, "Raft" (2014), for the
-// rules of log and commit. docs/replication.md lists the differences.
+// rules of log and commit. docs/internals/replication.md lists the differences.
 //
 // The folders: state (what a replica knows), apply (what commands do), reads, primary, backup, view-change (failure
 // detection and failover), recovery (lost storage and snapshots), transactions (intents and who waits for them),

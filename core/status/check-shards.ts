@@ -17,7 +17,7 @@ import { newestEvent, type Problem, type ShardSeen, type StatusInputs } from './
 const LAG_OPS_MAX = 1_000;
 /** The maximum of `shards.count` in the schema. */
 const SHARDS_MAX = 256;
-const MANUAL = 'docs/disaster-recovery.md';
+const MANUAL = 'docs/backup.md#disaster-recovery';
 
 type ShardsSummary = NonNullable<Status['shards']>;
 

@@ -105,7 +105,7 @@ function wouldBecomePersonal(stored: StoredResponse, freshened: StoredResponse):
 /**
  * True if the 304 is about the response that is being revalidated. RFC 9111 §4.3.4 requires the same strong tag if
  * there is one. Origins that compress on the fly (nginx, Apache) send the tag of the uncompressed form instead; ours is
- * then its weak version or has the coding at its end (docs/http.md). If only the 304 has a tag, the dates must be
+ * then its weak version or has the coding at its end (docs/reference/http.md). If only the 304 has a tag, the dates must be
  * equal; if it has none, they must not differ.
  */
 function confirms(stored: StoredResponse, { fields, receivedAt }: NotModified): boolean {

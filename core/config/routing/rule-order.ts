@@ -1,5 +1,5 @@
 // The order in which a route's rules (IP lists, CORS, rate limit, basic auth, forward auth, fixed response) apply to a request. The
-// edge works through this list; docs/site-rules.md and `explain` show the same one. A guard is another route whose
+// edge works through this list; docs/routing.md and `explain` show the same one. A guard is another route whose
 // rules the request must also pass (route-guards.ts).
 import type { Route } from '../schema/schema.ts';
 

@@ -86,7 +86,9 @@ export const discoverySchema = z
       intervalMs,
     }),
   ])
-  .describe('[Service discovery](discovery.md): adds backends from DNS or from keys, without new versions.');
+  .describe(
+    '[Service discovery](load-balancing.md#service-discovery): adds backends from DNS or from keys, without new versions.',
+  );
 
 export type Discovery = z.output<typeof discoverySchema>;
 export type DnsDiscovery = Exclude<Discovery, { type: 'kv' }>;

@@ -1,5 +1,5 @@
 // The schema of the configuration document. It validates documents, and its types, its JSON Schema and the tables of
-// docs/configuration.md are derived from it (npm run docs). Rules between several fields are in cross-field.ts.
+// docs/reference/configuration.md are derived from it (npm run docs). Rules between several fields are in cross-field.ts.
 
 import * as z from 'zod';
 import { affinitySchema } from './affinity-schema.ts';
@@ -203,7 +203,7 @@ export const shardsSchema = z
     count: shardCount
       .default(1)
       .describe(
-        'Number of key-value shards. Each has a [throughput limit](architecture.md#limits), and costs money while it is in use.',
+        'Number of key-value shards. Each has a [throughput limit](reference/limits.md#throughput-and-availability), and costs money while it is in use.',
       ),
     countMax: shardCount
       .optional()
@@ -225,7 +225,7 @@ export const shardsSchema = z
     cache: cacheShardsSchema.optional().describe('The shards that hold cached responses.'),
   })
   .describe(
-    'Where data is stored. Changing a field starts [online resharding](resharding.md). ' +
+    'Where data is stored. Changing a field starts [online resharding](backup.md#resharding). ' +
       'Omitted fields keep their current values; the defaults apply to new deployments.',
   );
 

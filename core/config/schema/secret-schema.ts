@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import { secretNameProblem } from './resolve-secret.ts';
 
-export const MAY_BE_SECRET = 'may be a [secret](configuration.md#secrets)';
+export const MAY_BE_SECRET = 'may be a [secret](reference/configuration.md#secrets)';
 
 export const secretSchema = z.strictObject({
   secret: checkedString(secretNameProblem, 'Name of the secret that holds the whole value.'),

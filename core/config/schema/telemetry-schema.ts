@@ -50,7 +50,7 @@ export const alertsSchema = z
         .enum(ALERT_FORMATS)
         .optional()
         .describe(
-          '[Format](monitoring.md#formats) of the body. Default: by `url`, and `json` for unknown hosts.',
+          '[Format](reference/operations.md#alert-formats) of the body. Default: by `url`, and `json` for unknown hosts.',
         ),
       routingKey: orSecret(checkedString(rules.routingKeyProblem, 'Integration key.'))
         .optional()

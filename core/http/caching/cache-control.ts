@@ -70,7 +70,7 @@ export function namesDirective(cacheControl: CacheControl, name: string): boolea
 
 /**
  * The seconds of a directive, 0 to DELTA_SECONDS_MAX, or null if it is absent. RFC 9111 §4.2.1: the lowest of several
- * values counts (docs/http.md), and an argument that is not a number means stale, so it counts as 0.
+ * values counts (docs/reference/http.md), and an argument that is not a number means stale, so it counts as 0.
  */
 export function directiveSeconds(cacheControl: CacheControl, name: string): number | null {
   const argumentsOfName = cacheControl.directives.get(name);

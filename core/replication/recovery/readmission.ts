@@ -1,7 +1,7 @@
 // Readmission after storage loss. A replica that lost its storage has lost its promises and votes, so it must not count
 // as the old one. It gets a new incarnation, a higher number from the Directory (the singleton object that registers
 // replicas). It copies the state without a vote, and counts again once it has applied the log's `readmit` of that
-// incarnation, which a majority of the others has committed. docs/replication.md explains why that is safe.
+// incarnation, which a majority of the others has committed. docs/internals/replication.md explains why that is safe.
 
 import { quiesceAlone, recordActivity } from '../primary/quiescence.ts';
 import { propose } from '../state/command-queue.ts';

@@ -45,7 +45,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "Shard {{ $labels.shard }} accepts no writes"
-          description: "`roundel status` says which replicas are missing. If storage was lost: docs/disaster-recovery.md."
+          description: "`roundel status` says which replicas are missing. If storage was lost: docs/backup.md#disaster-recovery."
 
       - alert: RoundelShardJobBlocked
         expr: roundel_shard_job_blocked == 1

@@ -75,7 +75,8 @@ export function shardChecks(session: RunSession, { shards }: VerifiedDeployment)
   return shards.map(({ id, key, page }) => ({
     name: 'shard',
     subject: String(id),
-    remedy: 'run `roundel shards` and `roundel status`; docs/disaster-recovery.md covers lost replicas',
+    remedy:
+      'run `roundel shards` and `roundel status`; docs/backup.md#disaster-recovery covers lost replicas',
     async run() {
       const resharding = 'run `roundel shards wait`, then this command again';
       if (key === null && page === null) throw new NotChecked('it holds no keys at present', resharding);

@@ -19,7 +19,7 @@ const END = { end: true, endedAt: 2, fence: 3 };
 const meta = { contentType: 'text/plain' };
 const entry = (key: string, more: object = { value: 'v' }) => ({ namespace: 'ns', key, meta, ...more });
 
-/** As docs/backup.md describes the format. */
+/** As docs/reference/backup.md describes the format. */
 function partsOf(...parts: object[][]): Buffer[] {
   let sha256 = '';
   return parts.map((lines, index) => {

@@ -6,7 +6,7 @@ import { type Model, type Scenario, type Server, serversIn, shedsLoad } from './
 import { durationOfWork } from './service-time.ts';
 import type { Trace } from './trace.ts';
 
-/** A backend that sheds load lets so many requests wait, as docs/failures.md advises. */
+/** A backend that sheds load lets so many requests wait, as docs/reference/load-balancing.md advises. */
 export const WAITING_MAX = 2;
 /** A repeated request gets the work of another one, this far on in the trace. */
 const OTHER_WORK = 7_919;

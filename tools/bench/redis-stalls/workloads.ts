@@ -1,4 +1,4 @@
-// The most expensive Redis requests within the limits of docs/redis.md.
+// The most expensive Redis requests within the limits of docs/reference/key-value.md.
 
 export type Command = readonly string[];
 

@@ -1,7 +1,7 @@
 // The error that a check throws: the number of the broken invariant, and a sentence that says what happened.
 
 /**
- * I1 to I23, R0 and R0b as in docs/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
+ * I1 to I23, R0 and R0b as in docs/internals/testing.md; also `time`, `liveness`, `idle`, and `assertion` if the code itself
  * stopped.
  */
 export type Invariant =

@@ -13,7 +13,7 @@ import { KvStore } from '../store/kv-store.ts';
 import { bytesIn, valueAs } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 
-/** Reads see every write that was confirmed before them. Failures are thrown, with a `code` as in docs/api.md. */
+/** Reads see every write that was confirmed before them. Failures are thrown, with a `code` as in docs/reference/api.md. */
 export interface KeyValue {
   /** null if there is no such key. */
   get(key: string, type?: 'text'): Promise<string | null>;

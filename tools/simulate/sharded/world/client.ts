@@ -23,7 +23,7 @@ export const LARGE = '+';
 const LARGE_BYTES = 257 * 1024;
 
 const BOOKMARK = 'roundel-bookmark';
-/** How old a bounded read may be with the default bound (docs/replication.md). */
+/** How old a bounded read may be with the default bound (docs/internals/replication.md). */
 const BOUNDED_MS = 5_000 * 1.021 + 250;
 /** Each doubles the orders that the checker may have to try. */
 const UNKNOWN_MAX = 4;

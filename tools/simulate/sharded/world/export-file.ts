@@ -1,4 +1,4 @@
-// Reads an export as docs/backup.md describes it.
+// Reads an export as docs/reference/backup.md describes it.
 import type { Step } from '../checks/history.ts';
 import { LARGE } from './client.ts';
 
