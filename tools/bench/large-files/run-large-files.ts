@@ -15,7 +15,7 @@ import { type Read, readFile } from './read-file.ts';
 import { seededReads } from './seeded-reads.ts';
 
 const PLANS = {
-  quick: { rounds: 3, largeBytes: 1_024 * MIB, reads: 200 },
+  quick: { rounds: 1, largeBytes: 512 * MIB, reads: 100 },
   whole: { rounds: 7, largeBytes: 2_048 * MIB, reads: 1_000 },
 };
 const FILM_BYTES = 200 * MIB;
@@ -45,12 +45,12 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: 'cpu', summary: 'downloads of 200 MiB: uncached, a miss and a hit in turn', run: cpu },
   {
     name: 'memory',
-    summary: 'a miss and a hit of 2 GiB (--quick: 1 GiB), against files of 200 MiB',
+    summary: 'a miss and a hit of 2 GiB (--quick: 0.5 GiB), against files of 200 MiB',
     run: memory,
   },
   {
     name: 'reads',
-    summary: '1,000 reads (--quick: 200) with changes, purges and kill -9 (nginx: changes only)',
+    summary: '1,000 reads (--quick: 100) with changes, purges and kill -9 (nginx: changes only)',
     run: reads,
   },
 ];
