@@ -59,7 +59,7 @@ export function addHints(
     if (index >= HINTS_MAX) return error;
     const hint = hintFor(error, document, conflicts);
     const advice = hint === undefined ? knownFields(error, document) : textOf(hint, parsePath(error.path));
-    return { path: error.path, message: error.message + advice };
+    return { ...error, message: error.message + advice };
   });
 }
 
