@@ -117,7 +117,7 @@ describe.concurrent('a revalidation', () => {
   it('removes a fresh range when the full response is gone', async () => {
     const page = site.page('plain');
     const headers = { Range: 'bytes=10-12' };
-    page.serve(response(206, 'old', FRESH, TAG, 'Content-Range: bytes 10-12/9000000'));
+    page.serve(response(206, 'old', FRESH, TAG, 'Content-Range: bytes 10-12/9000'));
     await page.store(headers);
     expect(await duringOutage(page, headers)).toEqual(['old', 'old']);
     page.serve(response(404, 'gone'));
