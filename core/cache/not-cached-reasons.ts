@@ -70,7 +70,7 @@ const ADVICE = {
   'event-stream': ['The response is an event stream without a TTL.', 'Nothing to do: events are live.'],
   'too-large': [
     'The body exceeds `cache.maxObjectBytes` and `cache.maxSlicedBytes`.',
-    'Raise `cache.maxObjectBytes`, up to 25 MiB, or set `cache.maxSlicedBytes` to cache it in slices.',
+    'Raise `cache.maxObjectBytes`, up to 25 MiB, or `cache.maxSlicedBytes` to cache it in slices.',
   ],
   'not-sliceable': [
     'The body exceeds `cache.maxObjectBytes`, and the response lacks what slices need, or came from a fallback pool.',

@@ -100,6 +100,19 @@ export interface IncidentDefinition {
   readonly requests?: { readonly effect: string; readonly cause: string };
 }
 
+/** By the subject of `cache-bypassed`, if that is not a shard. */
+const BYPASS_ADVICE = new Map([
+  ['memory', 'Watch the load on your origins. Caching resumes when the memory budget has room'],
+  [
+    'slice-store',
+    'Check the store for slices: on Cloudflare the R2 bucket bound as `ROUNDEL_SLICES`; self-hosted, `cache.slicesBytesMax`, and that the disk of the state directory is writable and has over 1 GiB free',
+  ],
+  [
+    'subrequest-budget',
+    "Let clients download very large files in ranges: one request cannot read all their slices within Cloudflare's limit on subrequests",
+  ],
+]);
+
 const ATTEMPT_FAILED = {
   severity: 'warning',
   message: ({ subject, detail }: With<'detail'>) => backendFails(subject, detail),
@@ -438,8 +451,9 @@ export const CATALOGUE = {
     incident: {
       subject: 'cache',
       requests: { effect: 'bypassed the cache', cause: 'unavailable' },
-      todo: () =>
-        'Watch the load on your origins. Caching resumes when the shards respond, and the memory budget and the store for slices have room',
+      todo: (subject: string) =>
+        BYPASS_ADVICE.get(subject) ??
+        'Watch the load on your origins. Caching resumes when the shards respond',
     },
   },
   'slicing-paused': {

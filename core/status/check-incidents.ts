@@ -54,13 +54,16 @@ export function checkOverload({ incidents }: StatusInputs, commands: Commands): 
     if (severity === 'info' || !incident?.requests || matching.length === 0) return [];
     const { subject = type, requests, todo } = incident;
     const affected = matching.reduce((sum, { count }) => sum + count, 0);
-    const shards = listed(matching.map(({ event }) => plain(event.subject)).sort());
+    const causes = matching.map(({ event }) => event.subject).sort();
+    const advice = new Set(causes.map((cause) => todo(cause)));
+    if (causes.some((cause) => cause.startsWith('shard-')))
+      advice.add(`Check the shards: ${commands.get('shards')}`);
     return {
       severity,
       subject,
       since: Math.min(...matching.map(({ since }) => since)),
-      what: `${counted(affected, 'request')} ${requests.effect}, because ${shards} ${matching.length === 1 ? 'was' : 'were'} ${requests.cause}`,
-      todo: `${todo(subject)}. Check the shards: ${commands.get('shards')}`,
+      what: `${counted(affected, 'request')} ${requests.effect}, because ${listed(causes.map((cause) => plain(cause)))} ${matching.length === 1 ? 'was' : 'were'} ${requests.cause}`,
+      todo: [...advice].join('. '),
       event: Math.max(...matching.map(({ event }) => event.id)),
     };
   });

@@ -364,6 +364,24 @@ describe('a newcomer reads what is wrong and what to do when', () => {
   });
 });
 
+it.each([
+  [['slice-store'], 'slicesBytesMax', []],
+  [['subrequest-budget'], 'ranges', []],
+  [['memory'], 'memory', []],
+  [['shard-1', 'shard-2'], 'shards', ['GET /v1/shards']],
+  [['slice-store', 'shard-1'], 'ROUNDEL_SLICES', ['GET /v1/shards']],
+])('advises on what was unavailable when requests bypass the cache: %j', (subjects, named, calls) => {
+  const incidents = subjects.map((subject) => ({
+    event: event(1, 'cache-bypassed', subject, { count: 1 }),
+    since: NOW,
+    receivedAt: NOW,
+    count: 1,
+  }));
+  const todo = status({ incidents }).problems[0]?.todo ?? '';
+  expect(todo).toContain(named);
+  expect(callsIn(todo)).toEqual(calls);
+});
+
 describe('without a health check', () => {
   const unprobed = poolsOf(
     { ...document, pools: { web: { backends } } },
