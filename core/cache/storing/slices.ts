@@ -8,10 +8,12 @@ import { type Fields, fieldValue } from '../../http/fields.ts';
 import { fallbackOf } from '../fallback.ts';
 import { PART_FIELDS, partOf } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
+import { identityOf } from '../request-identity.ts';
 import type { SlicedBody, StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { withoutRange } from './range-fill.ts';
-import { decideStorable, type Exchange, type ReceivedResponse } from './storable.ts';
+import { isIdentityRefusal } from './revalidation.ts';
+import { decideStorable, type Exchange, type ReceivedResponse, type Storable } from './storable.ts';
 import { decideSuperseding, forbidsSharing } from './supersede.ts';
 
 /** Part of the stored format: a slice's name does not state its offset. */
@@ -93,7 +95,7 @@ export type RangeVerdict =
   | 'own'
   /** The origin has another version, has withdrawn the file, or does not send the range. The head must go. */
   | 'changed'
-  /** The response says nothing about the file. */
+  /** The response says nothing about the file that other clients get. */
   | 'failed';
 
 /** Judges the origin's response to `fieldsForRange`. The caller must check the length of the body. O(fields). */
@@ -104,7 +106,7 @@ export function judgeRange(
   policy: CachePolicy,
 ): RangeVerdict {
   const { status, fields } = exchange.response;
-  if (fallbackOf(exchange) !== null) return 'failed';
+  if (fallbackOf(exchange) !== null || refusesOnlyClient(head, exchange)) return 'failed';
   if (status !== 206 && status !== 416) {
     const superseding = decideSuperseding(head, exchange, decideStorable(exchange, policy), policy);
     return status === 200 || superseding === 'withdrawn' ? 'changed' : 'failed';
@@ -122,8 +124,35 @@ export function judgeRange(
     part.completeBytes === head.sliced.bytes;
   // A private response must not go out under the headers of a public one.
   if (!isSame || forbidsSharing(exchange, policy)) return 'changed';
-  const decision = decideStorable(asWhole(exchange, head.sliced.bytes), policy);
+  const whole = asWhole(exchange, head.sliced.bytes);
+  const decision = decideStorable(whole, policy);
+  // Neither must a personal one, which may have the same ETag. The head's headers show what was to be expected.
+  const expected = { ...whole, response: head, requestedAt: head.requestedAt, receivedAt: head.receivedAt };
+  if (isPersonal(decision) && !isPersonal(decideStorable(expected, policy)))
+    // If it can be stored, starting over would put it in the place of the shared file.
+    return decision.type === 'storable' ? 'failed' : 'changed';
   if (decision.type === 'not-stored') return 'own';
   const variesByMore = decision.stored.vary.some(([name]) => !head.vary.some(([known]) => known === name));
   return variesByMore ? 'changed' : 'shared';
+}
+
+/** With these an origin turns a client away, or sends it to a login. */
+const REFUSALS = new Set([302, 303, 307, 401, 403, 407]);
+
+/**
+ * A head that was fetched with a cookie or a signature has its slices fetched with those of each viewer, which may be
+ * missing or expired. That is no reason to take a fresh file from all others, unless the head's own credentials fail.
+ */
+function refusesOnlyClient(head: Head, { request, response, receivedAt }: Exchange): boolean {
+  if (!head.mayBePersonal || head.freshUntilAt <= receivedAt || !REFUSALS.has(response.status)) return false;
+  return (
+    head.credentialsHash === undefined || identityOf(request, []).credentialsHash !== head.credentialsHash
+  );
+}
+
+/** The response may not be served to other clients without asking the origin, because of who requested it. */
+function isPersonal(decision: Storable): boolean {
+  return decision.type === 'storable'
+    ? decision.stored.mayBePersonal === true && decision.stored.alwaysValidate
+    : decision.reason === 'authorization' || isIdentityRefusal(decision.reason);
 }

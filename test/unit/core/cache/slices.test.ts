@@ -118,6 +118,46 @@ describe('the response to a request for a slice', () => {
   ])('%s', (_, one, verdict) => expect(judgeRange(head, { first: 0, last: 9 }, one, POLICY)).toBe(verdict));
 });
 
+describe('a slice of a head that was fetched for a known client', () => {
+  const [COOKIE, KEY] = [{ cookie: 'user=a' }, { 'x-api-key': 'a' }];
+
+  function judge(first: Headers, next: Exchange, cacheControl = 'max-age=60') {
+    const stored = decideStorable(
+      asWhole(exchange(206, { 'cache-control': cacheControl }, first), 100),
+      POLICY,
+    );
+    if (stored.type !== 'storable') throw new Error(stored.reason);
+    return judgeRange({ ...stored.stored, sliced: head.sliced }, { first: 0, last: 9 }, next, POLICY);
+  }
+
+  it.each([302, 401, 403])('may be refused to another one with %i', (status) => {
+    expect(judge(COOKIE, exchange(status))).toBe('failed');
+    expect(judge(COOKIE, exchange(status, {}, { cookie: 'user=b' }))).toBe('failed');
+    expect(judge(KEY, exchange(status, {}, { 'x-api-key': 'b' }))).toBe('failed');
+  });
+
+  it.each([
+    ['it is refused for the same credentials', KEY, exchange(403, {}, KEY)],
+    ['it is refused once the head is stale', COOKIE, { ...exchange(403), receivedAt: 60_000 }],
+    ['the file is gone', COOKIE, exchange(404)],
+  ])('ends the head if %s', (_, first, next) => expect(judge(first, next)).toBe('changed'));
+
+  it.each([
+    [undefined, 'changed'],
+    ['max-age=0', 'changed'],
+    ['no-cache', 'changed'],
+    ['public, max-age=0', 'failed'],
+  ])('is personal, and no part of a shared file, with the Cache-Control %s', (value, verdict) =>
+    expect(judge(COOKIE, exchange(206, { 'cache-control': value }, { cookie: 'user=b' }))).toBe(verdict),
+  );
+
+  it.each(['max-age=60', 'public, max-age=0'])('is shared if both have %s', (value) =>
+    expect(judge(COOKIE, exchange(206, { 'cache-control': value }, { cookie: 'user=b' }), value)).toBe(
+      'shared',
+    ),
+  );
+});
+
 describe('a file whose slices do not fit its head', () => {
   it('passes through for ten minutes after the second time in a minute', () => {
     const files = new UnstableFiles();
