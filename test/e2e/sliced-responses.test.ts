@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from '
 import { get as httpGet, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SLICE_BYTES as SLICE } from '../../core/cache/storing/slices.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
@@ -27,11 +27,18 @@ let origin: Awaited<ReturnType<typeof startFileOrigin>>;
 
 function configWith(maxSlicedBytes: number): ConfigDocument {
   const cache = { enabled: true, maxObjectBytes: 1_000, consistency: 'linearizable' } as const;
+  const files = { backends: [{ id: 'a', url: origin.url }], outlier: { maxEjectedRatio: 0 } };
   return {
-    pools: { files: { backends: [{ id: 'a', url: origin.url }], outlier: { maxEjectedRatio: 0 } } },
+    pools: { files, impatient: { ...files, timeouts: { idleMs: 2_000 } } },
     routes: [
       { id: 'sliced', match: { hosts: [HOST] }, pool: 'files', cache: { ...cache, maxSlicedBytes } },
       { id: 'whole', match: { hosts: ['whole.test'] }, pool: 'files', cache },
+      {
+        id: 'impatient',
+        match: { hosts: ['impatient.test'] },
+        pool: 'impatient',
+        cache: { ...cache, maxSlicedBytes },
+      },
     ],
     shards: { count: 2, replicas: 1 },
   };
@@ -262,6 +269,20 @@ describe('a file that changes at the origin', () => {
     },
   );
 
+  it('keeps its new version when an older download notices the change late', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    file.deviate = async () => {
+      file.deviate = undefined;
+      change(file, '"2"');
+      await purge({ urls: [`http://${HOST}${file.path}`] });
+      await fill(file, [0, 9]);
+      return undefined;
+    };
+    await expect(get(file)).rejects.toThrow();
+    for (const edge of [0, 1]) expect(await read(file, [0, 9], { edge })).toContain('; hit');
+  });
+
   it.each([404, 403])('is gone for everybody once a slice gets %i', async (status) => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
@@ -299,9 +320,60 @@ describe('a failing origin', () => {
       expect(asked(file)).toEqual([slice(1), slice(2)]);
     },
   );
+
+  it.each<[string, Deviation]>([
+    ['stops halfway', { isSilent: true }],
+    ['is too long', { prefix: Buffer.from('junk') }],
+  ])('whose slice %s has it neither sent nor stored', async (_, deviation) => {
+    const file = origin.add(SMALL);
+    file.deviate = onSlices(deviation);
+    expect(await read(file, undefined, { host: 'impatient.test' })).toContain('detail=slice-failed');
+    file.deviate = undefined;
+    expect(await read(file, undefined, { host: 'impatient.test' })).toBe('Roundel; fwd=partial');
+  });
+
+  it('leaves a slice that has failed to one of the next requests, while the first goes on', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    const last = [LARGE - 1, LARGE - 1] as const;
+    file.deviate = async (headers) => {
+      if ('if-range' in headers) return { status: 500 };
+      file.deviate = undefined;
+      await Promise.all([0, 1, 0, 1].map((edge) => read(file, last, { edge })));
+      return undefined;
+    };
+    expect(await read(file, last)).toContain('detail=slice-failed');
+    expect(asked(file).slice(1, -1)).toEqual([slice(2)]);
+  });
 });
 
 describe('personal requests and responses', () => {
+  it('do not cost other viewers the file if the origin refuses one of them', async () => {
+    const file = origin.add(LARGE);
+    const signed = { cookie: 'signature=valid' };
+    file.deviate = ({ cookie }) =>
+      cookie === signed.cookie ? undefined : { status: 403, headers: { 'cache-control': undefined } };
+    await read(file, [0, 9], {}, signed);
+    for (const refused of [{}, { cookie: 'signature=expired' }]) {
+      expect((await get(file, { ...refused, range: `bytes=${SLICE}-` })).status).toBe(403);
+      expect(await read(file, [0, 9], {}, signed)).toContain('; hit');
+    }
+  });
+
+  it("keep one user's bytes out of a shared file, although the ETag is the same", async () => {
+    const file = origin.add(LARGE);
+    const [shared, personal] = [file.bytes, seededBytes('personal', LARGE)];
+    file.deviate = ({ cookie }) => {
+      file.bytes = cookie === 'user=b' ? personal : shared;
+      return cookie === 'user=b' ? { headers: { 'cache-control': 'public, max-age=0' } } : undefined;
+    };
+    await read(file, [0, 9], {}, { cookie: 'user=a' });
+    const range = `bytes=${LARGE - 9}-`;
+    const own = await get(file, { range, cookie: 'user=b' });
+    expect((await get(file, { range })).body).toEqual(shared.subarray(-9));
+    expect([own.body, own.headers['cache-control']]).toEqual([personal.subarray(-9), 'public, max-age=0']);
+  });
+
   it("fetch the slices of an anonymous head without the client's cookies", async () => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
@@ -384,28 +456,48 @@ describe('the memory budget', () => {
   });
 });
 
+it('has a limit on subrequests only on Cloudflare', async () => {
+  const file = origin.add(LARGE);
+  await fill(file);
+  await read(file, undefined, {}, { 'x-test-slices': 'few-subrequests' });
+  const isLimited = process.env.ROUNDEL_TEST_WORLD === 'cloudflare';
+  expect(asked(file)).toEqual(isLimited ? [`bytes=${SLICE}-${LARGE - 1} 206`] : []);
+});
+
 describe('on Miniflare', () => {
+  async function start(entry: string, buckets: string[]) {
+    const variables = { ROUNDEL_ADMIN_TOKEN: 'token' };
+    const edge = await onMiniflare({ entry, config: 'wrangler.toml', variables, buckets });
+    onTestFinished(edge.stop);
+    const admin = (path: string, init?: RequestInit) =>
+      fetch(`${edge.url}/_roundel/v1/${path}`, { ...init, headers: { authorization: 'Bearer token' } });
+    const { routes, ...config } = configWith(LARGEST);
+    const body = JSON.stringify({ ...config, routes: [{ ...routes?.[0], match: {} }] });
+    return { url: edge.url, admin, put: await admin('config', { method: 'PUT', body }) };
+  }
+
+  it('a download that has used up its subrequests gets the rest in one request', async () => {
+    const { url, admin } = await start(BREAKABLE, ['ROUNDEL_SLICES']);
+    const file = origin.add(LARGE);
+    const download = (headers = {}) => requestEdge(url, HOST, { path: file.path, headers });
+    await waitUntil(async () => String((await download()).headers['cache-status']).includes('; hit'));
+    file.requests.length = 0;
+    expect((await download({ 'x-test-slices': 'few-subrequests' })).body.equals(file.bytes)).toBe(true);
+    expect(asked(file)).toEqual([`bytes=${SLICE}-${LARGE - 1} 206`]);
+    expect(file.requests[0]?.headers['if-range']).toBe('"1"');
+    await waitUntil(async () => (await (await admin('status')).text()).includes('subrequest-budget'));
+  });
+
   it.each([
     ['slices are kept in the bucket', ['ROUNDEL_SLICES'], '; hit', 3],
     ['a large file passes through without a bucket, with a warning', [], 'detail=slices-unavailable', 0],
   ])('%s', async (_, buckets, status, slices) => {
-    const variables = { ROUNDEL_ADMIN_TOKEN: 'token' };
-    const edge = await onMiniflare({ entry: 'worker/index.ts', config: 'wrangler.toml', variables, buckets });
-    try {
-      const { routes, ...config } = configWith(LARGEST);
-      const put = await fetch(`${edge.url}/_roundel/v1/config`, {
-        method: 'PUT',
-        headers: { authorization: 'Bearer token' },
-        body: JSON.stringify({ ...config, routes: [{ ...routes?.[0], match: {} }] }),
-      });
-      expect([put.ok, (await put.text()).includes('ROUNDEL_SLICES')]).toEqual([true, slices === 0]);
-      const file = origin.add(LARGE);
-      const download = () => requestEdge(edge.url, HOST, { path: file.path });
-      await waitUntil(async () => String((await download()).headers['cache-status']).includes(status));
-      expect((await download()).body.equals(file.bytes)).toBe(true);
-      expect(file.requests.filter((one) => one.status === 206)).toHaveLength(slices);
-    } finally {
-      await edge.stop();
-    }
+    const { url, put } = await start('worker/index.ts', buckets);
+    expect([put.ok, (await put.text()).includes('ROUNDEL_SLICES')]).toEqual([true, slices === 0]);
+    const file = origin.add(LARGE);
+    const download = () => requestEdge(url, HOST, { path: file.path });
+    await waitUntil(async () => String((await download()).headers['cache-status']).includes(status));
+    expect((await download()).body.equals(file.bytes)).toBe(true);
+    expect(file.requests.filter((one) => one.status === 206)).toHaveLength(slices);
   });
 });

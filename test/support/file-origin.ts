@@ -12,6 +12,10 @@ export interface Deviation {
   readonly ignoresIfRange?: boolean;
   /** The connection is closed after half of the body. */
   readonly isCut?: boolean;
+  /** Nothing follows the first half of the body. */
+  readonly isSilent?: boolean;
+  /** The body has no Content-Length, and these bytes come before it. */
+  readonly prefix?: Buffer;
 }
 
 export interface OriginFile {
@@ -35,13 +39,18 @@ export async function startFileOrigin() {
     if (file === undefined) return void response.writeHead(404).end();
     const deviation = (await file.deviate?.(asked)) ?? {};
     const { bytes } = file;
-    const headers = { ...file.headers, ...deviation.headers };
+    const headers = {
+      ...file.headers,
+      ...deviation.headers,
+      ...(deviation.prefix && { 'content-length': undefined }),
+    };
     const reply = (status: number, body: Buffer = Buffer.alloc(0), more = {}): void => {
       file.requests.push({ headers: asked, status });
       const all = Object.entries({ 'content-length': body.length, ...more, ...headers });
       response.writeHead(status, Object.fromEntries(all.filter(([, value]) => value !== undefined)));
       if (deviation.isCut) response.write(body.subarray(0, body.length / 2), () => response.destroy());
-      else response.end(body);
+      else if (deviation.isSilent) response.write(body.subarray(0, body.length / 2));
+      else response.end(deviation.prefix ? Buffer.concat([deviation.prefix, body]) : body);
     };
     if (deviation.status) return reply(deviation.status);
     if (headers.etag && asked['if-none-match'] === headers.etag) return reply(304);

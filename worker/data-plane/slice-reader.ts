@@ -3,13 +3,7 @@
 
 import { free } from '../../core/cache/coalescing/segments.ts';
 import { requestControlOf } from '../../core/cache/serving/reuse.ts';
-import {
-  type Head,
-  SLICE_BYTES,
-  type Slice,
-  SUBREQUESTS_MAX,
-  sliceAt,
-} from '../../core/cache/storing/slices.ts';
+import { type Head, SLICE_BYTES, type Slice, sliceAt } from '../../core/cache/storing/slices.ts';
 import { namesDirective } from '../../core/http/caching/cache-control.ts';
 import { type ByteRange, rangeBytes } from '../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
@@ -55,6 +49,7 @@ export class SliceReader {
   #bypass: SliceBypass | null = null;
   #piece: Uint8Array | null = null;
   #subrequests = 0;
+  readonly #subrequestsMax: number;
   readonly #count = (): void => void this.#subrequests++;
 
   /** The caller renews and releases `memory`. */
@@ -63,6 +58,7 @@ export class SliceReader {
     this.#head = head;
     this.#store = sliceStoreOf(ctx.edge.env);
     this.#memory = memory;
+    this.#subrequestsMax = ctx.edge.sliceSubrequestsMax;
     this.#at = range.first;
     this.#last = range.last;
     this.#first = range.first;
@@ -71,8 +67,7 @@ export class SliceReader {
   /** Opens what comes next. Pass the result to `send`. */
   async open(): Promise<Opened> {
     const { edge, executionCtx } = this.#ctx;
-    if (this.#subrequests >= SUBREQUESTS_MAX && edge.env.ROUNDEL_ONE_MACHINE === undefined)
-      this.#bypass ??= 'too-many-slices';
+    if (this.#subrequests >= this.#subrequestsMax) this.#bypass ??= 'too-many-slices';
     const loaded = await this.#load(sliceAt(this.#head.sliced, this.#at));
     if (typeof loaded !== 'string') return loaded;
     this.#memory.resize(0);

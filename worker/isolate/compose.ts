@@ -9,6 +9,7 @@ import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
+import { SUBREQUESTS_MAX } from '../../core/cache/storing/slices.ts';
 import { UnstableFiles } from '../../core/cache/unstable-files.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
@@ -176,6 +177,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     speculativeLookups: new SpeculativeLookupLimiter(),
     uncacheable: new UncacheableKeys(now),
     unstableFiles: new UnstableFiles(),
+    sliceSubrequestsMax: env.ROUNDEL_ONE_MACHINE === undefined ? SUBREQUESTS_MAX : Infinity,
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     flights: new Flights(),

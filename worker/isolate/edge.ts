@@ -57,6 +57,8 @@ export interface Edge {
   readonly speculativeLookups: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
   readonly unstableFiles: UnstableFiles;
+  /** After this many subrequests a download goes on without slices. Plain workerd has no limit. */
+  readonly sliceSubrequestsMax: number;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly flights: Flights;

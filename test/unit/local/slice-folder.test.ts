@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writ
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
+import { DEFAULT_SLICES_BYTES_MAX } from '../../../core/config/schema/slices-limit.ts';
 import { measureForShards } from '../../../local/supervision/disk-service.ts';
 import { RESERVED_BYTES, SliceFolder } from '../../../local/workerd/slice-folder.ts';
 import { startSliceKeeper } from '../../../local/workerd/slice-keeper.ts';
@@ -115,4 +116,13 @@ it('serves only callers with its key, and only names of slices', async ({ onTest
     400, 400, 0,
   ]);
   expect([await admit('a/0', keeper.key), keeper.storedBytes()]).toEqual([204, 1]);
+});
+
+it('does not apply the default limit while the configured one is unknown', async ({ onTestFinished }) => {
+  const keeper = await startSliceKeeper(path, () => Promise.reject(new Error('the edge is down')));
+  onTestFinished(keeper.close);
+  const url = `http://${keeper.address}/admit/a/0?size=${DEFAULT_SLICES_BYTES_MAX + 1}`;
+  const response = await fetch(url, { method: 'POST', headers: { authorization: keeper.key } });
+  // A small disk may refuse it.
+  expect(await response.text()).toMatch(/^$|disk/);
 });
