@@ -13,13 +13,18 @@ const FATAL_LINES = [
   /^# (Fatal .+|Check failed.+)/,
   /^(FATAL ERROR: .+|terminate called .+|memory allocation of \d+ bytes failed)/,
 ];
+/** The exception itself is on the next line. */
+const UNCAUGHT = '*** Uncaught exception ***';
 const OUT_OF_MEMORY = /out of memory|\bOOM\b|bad_alloc|allocation of \d+ bytes failed/i;
 
 /** `output`: its last lines, oldest first. */
 export function exitReason(code: number | null, signal: string | null, output: readonly string[]): string {
   const how = signal ?? handledSignal(output);
   const ending = how === null ? `exit status ${code}` : `signal ${how}`;
-  const fatal = firstMatch(output, FATAL_LINES);
+  const joined = output.map((line, i) =>
+    line === UNCAUGHT && output[i + 1] ? `*** Uncaught exception: ${output[i + 1]}` : line,
+  );
+  const fatal = firstMatch(joined, FATAL_LINES);
   if (fatal !== null)
     return bounded(`${OUT_OF_MEMORY.test(fatal) ? `out of memory (${ending})` : ending}: ${fatal}`);
   // Other output may explain a failure of its own, but not a signal.

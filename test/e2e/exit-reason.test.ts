@@ -53,6 +53,14 @@ it.each(['SIGABRT', 'SIGSEGV', 'SIGBUS', 'SIGKILL'])(
   },
 );
 
+it('names the exception that workerd did not catch', () => {
+  const cause =
+    'workerd/server/server/bridge.rs:851: overloaded: accept(): Too many open files (os error 24)';
+  expect(exitReason(1, null, ['*** Uncaught exception ***', cause, 'stack: workerd@26b6840'])).toBe(
+    `exit status 1: Uncaught exception: ${cause}`,
+  );
+});
+
 it('says that V8 ran out of memory', async () => {
   const { workerd, url } = await startWorkerd();
   await expect(fetch(`${url}/fill`)).rejects.toThrow();
