@@ -1,5 +1,6 @@
 // The report of `bench choose` as text of at most 100 columns: what was simulated, the table, and the recommendation.
-import { counted, visible } from '../../../core/text/plain-text.ts';
+import { counted } from '../../../core/text/plain-text.ts';
+import { COLUMNS, wrapped } from '../report/terminal-text.ts';
 import { median } from '../support/statistics.ts';
 import type { Source } from './build-model.ts';
 import { type Cell, sum } from './cell.ts';
@@ -10,10 +11,9 @@ import type { ChooseReport } from './run-choose.ts';
 import { isKeyedByUrl, KEYS, ZIPF } from './trace.ts';
 import { listText, numberText, percentText, rangeText, WHEN } from './words.ts';
 
-const WIDTH = 100;
 const NAME = 27;
 /** The three columns of a scenario. */
-const COLUMNS = [8, 7, 7] as const;
+const WIDTHS = [8, 7, 7] as const;
 const GROUP = 22;
 const MOVED = 7;
 /** From this fraction of failed requests on, the latency of the others would mislead. */
@@ -27,19 +27,6 @@ const SOURCES: Record<Source, string> = {
   assumed: 'assumed',
 };
 
-/** Breaks at spaces, but not before a unit. A word that is longer than a line is cut. */
-function wrapped(text: string, first = '', rest = ' '.repeat(first.length)): string[] {
-  const room = WIDTH - first.length;
-  const lines: string[] = [];
-  for (const word of visible(text).split(/(?<!±) (?!%|ms\b)/)) {
-    const last = lines.at(-1);
-    if (last !== undefined && last.length + 1 + word.length <= room)
-      lines[lines.length - 1] = `${last} ${word}`;
-    else for (let at = 0; at < word.length; at += room) lines.push(word.slice(at, at + room));
-  }
-  return lines.map((line, i) => (i === 0 ? first : rest) + line);
-}
-
 const shareText = (ratio: number): string => `${(100 * ratio).toFixed(ratio < 0.01 && ratio > 0 ? 2 : 1)}%`;
 
 function msText(ms: number | null): string {
@@ -48,7 +35,7 @@ function msText(ms: number | null): string {
 }
 
 const columns = (...texts: string[]): string =>
-  texts.map((text, i) => text.padStart(COLUMNS[i] ?? 0)).join('');
+  texts.map((text, i) => text.padStart(WIDTHS[i] ?? 0)).join('');
 const line = (name: string, groups: readonly string[], last = ''): string =>
   (
     name.padEnd(NAME) +
@@ -248,7 +235,7 @@ function recommendationLines(report: ChooseReport): string[] {
           '',
           ...wrapped(`In ${config}, set pools.${pool}.strategy to:`),
           '',
-          oneLine.length <= WIDTH ? oneLine : json,
+          oneLine.length <= COLUMNS ? oneLine : json,
         ]
       : []),
   ];
