@@ -1,6 +1,6 @@
 // `roundel bench choose` as a user runs it: its text, its files, `--url` on a running edge, and `--live`.
 // test/unit/tools/bench/choose.test.ts tests the simulation and the recommendation.
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -17,7 +17,9 @@ import { waitUntil } from '../support/wait-until.ts';
 const folder = mkdtempSync(join(tmpdir(), 'roundel-choosing-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function choose(pool: object, ...args: string[]) {
+const choose = (pool: object, ...args: string[]) => startChoose(pool, ...args).result;
+
+function startChoose(pool: object, ...args: string[]) {
   writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools: { web: pool } }));
   const command = [
     join(repository, 'local/cli.ts'),
@@ -36,8 +38,28 @@ async function choose(pool: object, ...args: string[]) {
       output[stream] += data;
     });
   }
-  const [status] = await once(child, 'close');
-  return { status, pid: child.pid ?? 0, ...output };
+  const pid = child.pid ?? 0;
+  return { pid, output, result: once(child, 'close').then(([status]) => ({ status, pid, ...output })) };
+}
+
+/** Starts a live run that would take an hour, and resolves when its first round begins. */
+async function startLongLiveRun() {
+  const load = ['--rate', '10', '--isolates', '1', '--live-seconds', '3600', '--strategy', 'round-robin'];
+  // With one backend and no capacity to spare, only the steady state has a latency to measure.
+  const pool = { backends: backendsAt('http://app.invalid').slice(0, 1) };
+  const { pid, output, result } = startChoose(pool, ...load, '--concurrency', '1');
+  await waitUntil(() => output.stderr.includes('choose: live'));
+  const nameOf = (id: number) => execFileSync('ps', ['-o', 'comm=', '-p', `${id}`], { encoding: 'utf8' });
+  const workerd = processesOfGroup(pid).find((id) => nameOf(id).includes('workerd'));
+  if (workerd === undefined) throw new Error('The run has no workerd');
+  onTestFinished(() => {
+    if (processesOfGroup(pid).length > 0) process.kill(-pid, 'SIGKILL');
+  });
+  const errors = result.then(({ status, stderr }) => ({
+    status,
+    lines: stderr.split('\n').filter((line) => line !== '' && !line.startsWith('choose: ')),
+  }));
+  return { workerd, errors };
 }
 
 const backendsAt = (url: string) => ['a', 'b', 'c'].map((id) => ({ id, url: `${url}/${id}` }));
@@ -60,6 +82,24 @@ describe('roundel bench choose', () => {
     const html = readFileSync(join(folder, 'out.html'), 'utf8');
     expect(html).toContain('<svg ');
     expect(stdout + html).not.toMatch(/NaN|undefined|Infinity/);
+  });
+
+  it('keeps the hash key of a pool that hashes, although other strategies are faster', async () => {
+    const pool = { backends: backendsAt('http://app.invalid'), strategy: { type: 'maglev', key: ['path'] } };
+    const { stdout } = await choose(pool, '--strategy', 'maglev,peak-ewma', '--json');
+    expect(JSON.parse(stdout).recommendation.strategy).toMatchObject(pool.strategy);
+  });
+
+  it('ends a live run with one line when workerd exits', async () => {
+    const { workerd, errors } = await startLongLiveRun();
+    process.kill(workerd, 'SIGKILL');
+    expect(await errors).toEqual({ status: 1, lines: [expect.stringMatching(/^error: .*workerd.*SIGKILL/)] });
+  });
+
+  it('gives up a live run when the edge falls behind', async () => {
+    const { workerd, errors } = await startLongLiveRun();
+    process.kill(workerd, 'SIGSTOP');
+    expect(await errors).toEqual({ status: 1, lines: [expect.stringMatching(/^error: .* 10 requests\/s/)] });
   });
 
   it("takes a deployment's latencies, and keeps its token out of the report", async () => {

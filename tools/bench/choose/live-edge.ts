@@ -1,5 +1,6 @@
 // A throwaway edge for a live run: the product on one local workerd, with an isolate behind each of its ports.
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { StartError } from '../../../local/support/start-error.ts';
 import { clientOf } from '../../../local/workerd/call-edge.ts';
@@ -14,12 +15,15 @@ import { HOST } from './mock-origins.ts';
 
 export interface LiveEdge {
   readonly ports: readonly number[];
-  /** Rejects when workerd has ended. */
-  readonly ended: Promise<never>;
+  /** Runs `work`. If workerd ends meanwhile, it aborts the signal and rejects with the reason. */
+  whileRunning<T>(work: (ended: AbortSignal) => Promise<T>): Promise<T>;
   /** Resolves when every isolate uses the configuration. */
   configure(config: ConfigDocument): Promise<void>;
   stop(): Promise<void>;
 }
+
+/** Connections to workerd may fail this long before its exit is reported. */
+const EXIT_NOTICE_MS = 2_000;
 
 export async function startLiveEdge(isolates: number): Promise<LiveEdge> {
   const folder = temporaryFolder('choose');
@@ -37,14 +41,23 @@ export async function startLiveEdge(isolates: number): Promise<LiveEdge> {
     remove();
     throw error instanceof StartError ? new InputError(`Cannot run --live: ${error.message}`) : error;
   });
+  const ending = new AbortController();
   const ended = Promise.race(processes.map(({ first }) => first.exited)).then((why) => {
+    ending.abort();
     throw new InputError(`Cannot finish --live: workerd has ended (${why})`);
   });
   // The rejection matters only during a round.
   ended.catch(() => {});
   return {
     ports,
-    ended,
+    whileRunning: (work) =>
+      Promise.race([
+        ended,
+        work(ending.signal).catch(async (error: unknown) => {
+          await sleep(EXIT_NOTICE_MS, undefined, { signal: ending.signal }).catch(() => {});
+          throw error;
+        }),
+      ]),
     async configure(config) {
       const { version } = await clientOf(control).putConfig(config);
       for (const port of ports) {

@@ -1,5 +1,6 @@
 // Repeats cells of the comparison on a local workerd against mock origins. Each cell has a pool and origins of its own,
 // so several run at once. A live run is far shorter than the simulation, so its trace is simulated too.
+import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { InputError } from '../support/input-error.ts';
@@ -14,6 +15,7 @@ import { type Model, type Scenario, serversIn, typicalMs } from './model.ts';
 import { Origins } from './origins.ts';
 import { type Run, runOf, type Setting, simulateRun } from './simulate-pool.ts';
 import { drawTrace, type RunLength, type Trace } from './trace.ts';
+import { numberText } from './words.ts';
 
 export interface LiveFigures extends Pick<Run, 'p50Ms' | 'p99Ms' | 'failureRatio'> {
   readonly busiestShare: number;
@@ -74,6 +76,11 @@ const PROBE_EVERY_MS = 100;
 const OVERHEAD_RATIO = 0.15;
 const OVERHEAD_MS_MIN = 100;
 const HALVINGS_MAX = 2;
+/**
+ * A round that cannot be made smaller ends the run if so many probes in a row fail or take so long. Requests are sent
+ * whatever became of the earlier ones, so the backlog would grow until workerd has no file descriptors left.
+ */
+const BACKLOG = { probes: 20, ms: 3_000 };
 const WARM_UP_SERVICES = 4;
 const SIMULATIONS = 16;
 /** A cell is not repeated once the standard error of its p99 is below this fraction. */
@@ -127,12 +134,17 @@ export async function runLive(
         const left = planned.slice(measured.length);
         const rounds = Math.ceil(left.length / size);
         const own = left.slice(0, Math.ceil(left.length / rounds));
-        progress(`choose: live, about ${Math.ceil(rounds * roundSeconds)} s left`);
-        const limitMs = own.length > 1 && halvings < HALVINGS_MAX ? overheadMsMax : Number.POSITIVE_INFINITY;
-        const result = await Promise.race([
-          edge.ended,
-          runRound({ round, model, trace, limitMs }, own, edge, mocks),
-        ]);
+        const onStart = () => progress(`choose: live, about ${Math.ceil(rounds * roundSeconds)} s left`);
+        const isSmallest = own.length === 1 || halvings === HALVINGS_MAX;
+        const limitMs = isSmallest ? Math.max(BACKLOG.ms, overheadMsMax) : overheadMsMax;
+        const result = await edge.whileRunning((ended) =>
+          runRound({ round, model, trace, limitMs, isSmallest, ended, onStart }, own, edge, mocks),
+        );
+        if (result === null && isSmallest) {
+          throw new InputError(
+            `Cannot finish --live: this machine does not keep up with ${numberText(own.length * rate)} requests/s; run it when the machine is idle, lower --rate, or leave --live out`,
+          );
+        }
         if (result === null) {
           progress('choose: this machine does not keep up, so fewer strategies run at once');
           size = Math.ceil(own.length / 2);
@@ -220,11 +232,16 @@ interface Round {
   readonly trace: Trace;
   /** For the p99 of the edge's own delay. */
   readonly limitMs: number;
+  /** No smaller round can follow it. */
+  readonly isSmallest: boolean;
+  /** Aborted when workerd has ended. */
+  readonly ended: AbortSignal;
+  onStart(): void;
 }
 
 /** Null if the round was given up, because its figures would be those of the machine and not of the strategies. */
 async function runRound(
-  { round, model, trace, limitMs }: Round,
+  { round, model, trace, limitMs, isSmallest, ended, onStart }: Round,
   settings: readonly NamedSetting[],
   edge: LiveEdge,
   mocks: MockOrigins,
@@ -251,9 +268,13 @@ async function runRound(
     })),
   };
   await edge.configure(config);
+  onStart();
   const agent = new Agent({ keepAlive: true });
   const givingUp = new AbortController();
-  const target = { ports: edge.ports, agent, signal: givingUp.signal };
+  const signal = AbortSignal.any([givingUp.signal, ended]);
+  // Each cell waits on it.
+  setMaxListeners(0, signal);
+  const target = { ports: edge.ports, agent, signal };
   const count = Math.ceil(((trace.atMs.at(-1) ?? 0) + WARM_UP_MS_MIN) / PROBE_EVERY_MS) + 1;
   const probes = {
     ...trace,
@@ -262,13 +283,20 @@ async function runRound(
     isolates: Uint16Array.from({ length: count }, (_, i) => i % edge.ports.length),
     keys: new Array(count).fill(''),
   };
+  const overheads: number[] = [];
   let late = 0;
   const onLatency = (ms: number) => {
-    if (ms > limitMs && ++late > count / 100) givingUp.abort();
+    overheads.push(Math.min(ms, limitMs));
+    if (ms > limitMs) late++;
+    else if (isSmallest) late = 0;
+    if (isSmallest ? late < BACKLOG.probes : late <= count / 100) return;
+    givingUp.abort();
+    // Otherwise the next round needs an edge that has worked off its backlog.
+    if (isSmallest) agent.destroy();
   };
   try {
-    const [overheads, ...measured] = await Promise.all([
-      sendTrace(probes, { ...target, path: '/instant', onLatency }),
+    const [, ...measured] = await Promise.all([
+      sendTrace(probes, { ...target, path: '/instant', timeoutMs: limitMs, onLatency }),
       ...cells.map(async ({ setting, origins, id }, i) => {
         // All cells have the same trace, and would otherwise send each request at the same moment.
         await pause((i * WARM_UP_MS_MIN) / cells.length);
