@@ -33,6 +33,10 @@ interface Line {
 
 const STRETCH_MAX = 20_000;
 const FEW_REQUESTS = 1_000;
+const MINUTE_MS = 60_000;
+/** A minute is a peak if it has so many times the mean rate, and too many requests for that to be chance. */
+const PEAK_RATIO = 3;
+const PEAK_REQUESTS_MIN = 60;
 const PROGRESS_EVERY = 200_000;
 
 export function readTraffic(
@@ -47,6 +51,7 @@ export function readTraffic(
   const router = createRouter({ ...config, pools: Object.fromEntries(pools) }, 1);
   const lines: Line[] = [];
   const count = { all: 0, skipped: 0, hits: 0, maybeHits: 0, unsampled: 0 };
+  const absent = new Set(keySources);
   for (const entry of readLog(text, name, host ?? DEFAULT_HOST, scheme ?? null)) {
     if (++count.all % PROGRESS_EVERY === 0) progress(`choose: line ${entry.line} of ${name}`);
     if (!('target' in entry)) {
@@ -62,11 +67,9 @@ export function readTraffic(
     }
     if (!own && destination.route.cache.enabled) count.maybeHits++;
     count.unsampled += own && own.sampleRatio > 0 ? 1 / own.sampleRatio : 1;
-    lines.push({
-      at,
-      key: strategyKey({ target, received: fields, clientIp }, keySources),
-      client: clientIp,
-    });
+    const request = { target, received: fields, clientIp };
+    for (const source of absent) if (strategyKey(request, [source]) !== '') absent.delete(source);
+    lines.push({ at, key: strategyKey(request, keySources), client: clientIp });
   }
   if (lines.length === 0) {
     const why =
@@ -81,6 +84,10 @@ export function readTraffic(
   const traffic = hasTimes ? busiestStretch(timed) : { ...keysOf(lines.slice(-STRETCH_MAX)), times: null };
   const sampling = count.unsampled / lines.length;
   const keyless = traffic.keys.filter((key) => key === '').length / traffic.keys.length;
+  const firstPresent = keySources.findIndex((source) => !absent.has(source));
+  const rate = traffic.times && (sampling * 1_000 * traffic.keys.length) / traffic.times.spanMs;
+  const peak = mostInAMinute(traffic.times?.offsetsMs ?? []);
+  const peakRate = (sampling * 1_000 * peak) / MINUTE_MS;
   const notes = [
     !hasTimes && 'The log has no times, so requests arrive at random.',
     lines.length < FEW_REQUESTS &&
@@ -90,6 +97,12 @@ export function readTraffic(
     count.maybeHits > 0 &&
       'The log does not say what the cache would serve, so all its requests count. Give the rate of misses with --rate.',
     sampling > 1 && `The log is sampled, so its rate was multiplied by ${numberText(sampling)}.`,
+    rate !== null &&
+      peak >= PEAK_REQUESTS_MIN &&
+      peakRate > PEAK_RATIO * rate &&
+      `The log has ${numberText(rate)} requests/s on average, but ${numberText(peakRate)} in its busiest minute. Overloads are judged by the average, and --rate scales both: cut the log to its busy part.`,
+    firstPresent > 0 &&
+      `No request of the log has ${keySources.slice(0, firstPresent).join(' or ')}, so ${keySources[firstPresent]} stands in as the hash key. Real keys may be spread quite differently.`,
     keyless > 0.05 &&
       `${percentText(keyless)} of the log's requests have no hash key (${keySources.join(', ')}). Hashing sends them to random backends.`,
     keyless === 0 &&
@@ -98,7 +111,7 @@ export function readTraffic(
   ];
   return {
     traffic,
-    rate: traffic.times && (sampling * 1_000 * traffic.keys.length) / traffic.times.spanMs,
+    rate,
     notes: notes.filter((note) => note !== false),
   };
 }
@@ -107,6 +120,14 @@ const keysOf = (lines: readonly Line[]) => ({
   keys: lines.map(({ key }) => key),
   clients: lines.map(({ client }) => client),
 });
+
+function mostInAMinute(sortedMs: readonly number[]): number {
+  let first = 0;
+  return sortedMs.reduce((most, ms, last) => {
+    while (ms - (sortedMs[first] as number) >= MINUTE_MS) first++;
+    return Math.max(most, last - first + 1);
+  }, 0);
+}
 
 function busiestStretch(lines: (Line & { readonly at: number })[]): LoggedTraffic {
   const times = lines.sort((a, b) => a.at - b.at).map(({ at }) => at);

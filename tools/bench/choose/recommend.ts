@@ -161,12 +161,19 @@ function suitable(model: Model, rows: readonly Row[], needsKeys: boolean) {
       unless: 'If all backends may be active at once',
     };
   }
+  const unweighted = rows
+    .filter((row) => ['round-robin', 'random'].includes(row.strategy.type) && !balancing.includes(row))
+    .map(({ name }) => name);
+  const scopes = [
+    unweighted.length > 0 &&
+      `Not considered, since the weights would have no effect: ${listText(unweighted)}.`,
+    hashing.length > 0 &&
+      'Hashing strategies were not considered. If your backends hold caches or sessions, name their key with --key.',
+  ];
   return {
     own: balancing.length > 0 ? balancing : hashing,
     others: [],
-    scope:
-      hashing.length > 0 &&
-      'Hashing strategies were not considered. If your backends hold caches or sessions, name their key with --key.',
+    scope: scopes.filter((sentence) => sentence !== false).join(' '),
   };
 }
 

@@ -202,6 +202,11 @@ describe('the model', () => {
     expect(capacityOf(tiers({ maxInFlight: 1 }), 'steady')).toBe(120);
   });
 
+  it('assumes a concurrency in proportion to the weights', () => {
+    const { servers } = modelOf({ backends: backends(2, (i) => ({ weight: 1 + 2 * i })) });
+    expect(servers.map(({ concurrency }) => concurrency)).toEqual([4, 12]);
+  });
+
   it('takes values by backend, and refuses what it cannot use', () => {
     const pool = { backends: backends(2) };
     const { servers } = modelOf(pool, { serviceMs: new Map([...all(20), ['b1', 80]]) });
@@ -255,12 +260,12 @@ describe('an access log', () => {
     const time = new Date(second * 1_000).toISOString().slice(11, 19);
     return `192.0.2.1 - - [01/Jan/2026:${time} +0000] "GET ${path} HTTP/1.1" 200 5`;
   };
-  const read = (lines: readonly string[], pool = 'web') =>
+  const read = (lines: readonly string[], pool = 'web', key = ['path']) =>
     readTraffic(
       { name: 'log', text: lines.join('\n'), host: undefined, scheme: undefined },
       config,
       pool,
-      ['path'],
+      key,
       () => {},
     );
 
@@ -281,6 +286,28 @@ describe('an access log', () => {
     const busy = Array.from({ length: 20_000 }, (_, i) => line(5_000 + Math.floor(i / 200), '/busy'));
     const { rate, traffic } = read([...quiet, ...busy]);
     expect([rate, new Set(traffic.keys)]).toEqual([200, new Set(['/busy'])]);
+  });
+
+  it('has the rate before sampling', () => {
+    const own = (sampleRatio: number) =>
+      Array.from({ length: 10 }, (_, i) =>
+        JSON.stringify({ url: '/a', time: new Date(i * 1_000), requestId: `${i}`, attempts: 1, sampleRatio }),
+      );
+    expect([read(own(1)).rate, read(own(0.1)).rate]).toEqual([1, 10]);
+  });
+
+  it('names a peak that its mean rate hides', () => {
+    const busy = Array.from({ length: 4_620 }, (_, i) => line(Math.floor(i / 77), '/a'));
+    const withPeak = (lines: string[]) => read(lines).notes.filter((note) => /\b77\b/.test(note));
+    expect(withPeak(busy)).toEqual([]);
+    expect(withPeak([...busy, line(80_000, '/a')])).toHaveLength(1);
+  });
+
+  it('names a source of the key that a later one replaces in every line', () => {
+    const notes = (...key: string[]) => read([line(0, '/a'), line(1, '/b?id=1')], 'web', key).notes.join();
+    expect(notes('header:X-Tenant', 'path')).toContain('header:X-Tenant');
+    expect(notes('path', 'header:X-Tenant')).not.toContain('header:X-Tenant');
+    expect(notes('query:id', 'path')).not.toContain('query:id');
   });
 
   it('may lack times, but not requests for the pool', () => {
@@ -356,6 +383,15 @@ describe('the recommendation', () => {
     expect(hashing.reasons.join()).toContain('peak-ewma');
     expect(decide(slow, { strategy: { type: 'first-available' } }).name).toBe('first-available');
     expect(decide({ maglev: cell(times(0.5)) }).name).toBe('round-robin');
+  });
+
+  it('never changes to a strategy that ignores unequal weights, and names those that it left out', () => {
+    const slow = { random: cell(times(0.5)) };
+    const strategy = { type: 'weighted-random' };
+    expect(decide(slow, { strategy }).name).toBe('random');
+    const weighted = decide(slow, { strategy, backends: backends(3, (i) => ({ weight: i + 1 })) });
+    expect(weighted.name).toBe('weighted-random');
+    expect(weighted.reasons.join()).toContain('round-robin and random');
   });
 
   it('recommends nothing above the capacity, and has no choice with one backend', () => {
