@@ -10,6 +10,7 @@ import { unsupportedNode } from './init/tools.ts';
 import { type OriginFlags, originsOf, withOriginFlags } from './start/origins-config.ts';
 import { callersFolder, repository } from './support/repository.ts';
 import { sentenceOf } from './support/start-error.ts';
+import { wranglerFileIn } from './support/wrangler-file.ts';
 
 withOriginFlags(new Command('roundel init'))
   .description(
@@ -28,9 +29,12 @@ withOriginFlags(new Command('roundel init'))
         packageFolder: repository,
         oldNode: unsupportedNode(process.versions.node, process.env.npm_config_user_agent),
       };
-      process.stdout.write(
-        instructionsFor(folder, context) ?? reportOf(createProject(folder, context), callersFolder()),
-      );
+      const instructions = instructionsFor(folder, context);
+      if (instructions === null && wranglerFileIn(folder) !== null)
+        throw new Error(
+          `Cannot create a project in ${folder}: its Worker has all of Roundel's bindings already; name another folder: roundel init my-edge`,
+        );
+      process.stdout.write(instructions ?? reportOf(createProject(folder, context), callersFolder()));
     } catch (error) {
       console.error(`roundel: ${sentenceOf(error)}`);
       process.exitCode = 1;

@@ -32,6 +32,7 @@ export function instructionsFor(folder: string, context: InitContext): string | 
       'Set the admin token: for `wrangler dev` as ROUNDEL_ADMIN_TOKEN=… in .dev.vars, and on Cloudflare with:',
       'npx wrangler secret put ROUNDEL_ADMIN_TOKEN',
     ],
+    ...bucketSteps(file),
   ];
   const paragraphs = steps.flatMap(([sentence, lines]) =>
     lines === undefined ? [sentence] : [sentence, indented(lines.trim().split('\n'))],
@@ -101,6 +102,16 @@ function notes({ fields }: WranglerFile, changes: readonly Change[], { home }: I
       'Before you deploy, set the variable ROUNDEL_HOME to the region nearest to your origins (--home). It cannot change later.',
   ];
   return sentences.filter((sentence) => sentence !== false).map((sentence) => [sentence]);
+}
+
+function bucketSteps({ fields }: WranglerFile): Step[] {
+  if (listOf(fields.r2_buckets).some((bucket) => tableOf(bucket).binding === 'ROUNDEL_SLICES')) return [];
+  return [
+    [
+      'Optional: to cache large files in slices (`cache.maxSlicedBytes`), bind an R2 bucket as ROUNDEL_SLICES.\n' +
+        'It needs a lifecycle rule: see "Large files" in node_modules/roundel/docs/caching.md.',
+    ],
+  ];
 }
 
 function configSteps(folder: string, context: InitContext): Step[] {

@@ -23,7 +23,8 @@ let files: Record<string, string>;
 beforeAll(() => {
   scratch = mkdtempSync(join(tmpdir(), 'roundel-sources-'));
   const { tarball, clone } = writeSources(scratch);
-  files = { [basename(tarball)]: tarball, roundel: clone };
+  // `npm pack` leaves the tarball in the clone.
+  files = { roundel: clone, [join('roundel', basename(tarball))]: tarball };
 });
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 

@@ -385,9 +385,7 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     expect(readFileSync(join(project, 'wrangler.toml'), 'utf8')).toMatch(/^name = "my-edge"\n/);
     const again = await run(project, ROUNDEL, 'init', '.');
     expect(again.status).toBe(1);
-    expect(again.output).toMatch(
-      /^roundel: Cannot create a project in [^\n]* it has [^\n]*worker\.ts[^\n]*\n$/,
-    );
+    expect(again.output).toMatch(/^roundel: Cannot create a project in [^\n]* bindings already[^\n]*\n$/);
   });
 
   it('passes the type check, and so do the examples of the documentation and Workers of earlier releases', async () => {

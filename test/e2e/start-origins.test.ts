@@ -4,6 +4,7 @@ import type { RequestListener } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { adviceFor } from '../../core/cache/not-cached-reasons.ts';
 import { mockPorts } from '../../local/start/mocks-on-demand.ts';
 import { checkPorts } from '../../local/start/preflight.ts';
 import { ApiClient } from '../../worker/api/client.ts';
@@ -77,6 +78,18 @@ describe('--origin', () => {
     expect(edge.stdout()).toContain('--ttl');
   });
 
+  it.each([
+    [{ 'Cache-Control': 'max-age=0' }, 'zero-ttl'],
+    [{ 'Cache-Control': 'public, max-age=0', ETag: '"a"' }, 'zero-ttl'],
+    [{ Expires: '0' }, 'zero-ttl'],
+    [{ 'Cache-Control': 'no-cache' }, 'no-cache'],
+  ])('does not advise --ttl for a home page with %j', { tags: 'slow' }, async (headers, reason) => {
+    const { url } = await origin((_, response) => response.writeHead(200, headers).end('home'));
+    const edge = await start('--origin', url);
+    expect(edge.stdout()).toContain(adviceFor(reason).remedy);
+    expect(edge.stdout()).not.toContain('--ttl 60');
+  });
+
   it("never serves its own trial, another visitor's page, or that of an earlier start", {
     tags: 'slow',
   }, async () => {
@@ -128,6 +141,17 @@ describe('a project', () => {
     const headers = { Authorization: 'Bearer read' };
     expect((await fetch(`${edge.url}/_roundel/v1/config`, { headers })).status).toBe(401);
     expect(edge.stderr()).toContain('ROUNDEL_READ_TOKEN');
+  });
+
+  it('replaces the configuration of --origin, and says how to return', { tags: 'slow' }, async () => {
+    const { url } = await origin((_, response) => response.end('origin'));
+    await (await start('--origin', url)).stop();
+    write('roundel.json', responding('project'));
+    const edge = await start();
+    expect([await edge.text('/'), edge.stderr()]).toEqual([
+      'project',
+      expect.stringContaining('config rollback'),
+    ]);
   });
 
   it('keeps a configuration from elsewhere until --config names the file', { tags: 'slow' }, async () => {

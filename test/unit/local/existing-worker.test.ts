@@ -95,3 +95,11 @@ it.each([
 ])('names what prevents it (%#)', (text, message) => {
   expect(() => instructionsFor(worker('wrangler.json', text), CONTEXT)).toThrow(message);
 });
+
+it('mentions the bucket for large files unless the Worker has it, and does not bind it', () => {
+  const withBucket = (binding: string) =>
+    followed('wrangler.json', JSON.stringify({ ...HEAD, r2_buckets: [{ binding, bucket_name: 'files' }] }));
+  const { output, read } = withBucket('UPLOADS');
+  expect([output, read.r2_buckets.length]).toEqual([expect.stringContaining('ROUNDEL_SLICES'), 1]);
+  expect(withBucket('ROUNDEL_SLICES').output).not.toContain('ROUNDEL_SLICES');
+});

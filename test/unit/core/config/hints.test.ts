@@ -94,6 +94,7 @@ describe('following the hints gives the intended configuration', () => {
     [{ name: 'site' }, { id: 'site' }],
     [{ cache: true }, { cache: { enabled: true } }],
     [{ cache: { ttl: '1h' } }, { cache: { defaultTtlSeconds: 3_600 } }],
+    [{ cache: { minTtl: 90 } }, { cache: { minTtlSeconds: 90 } }],
     [{ ttl: 90 }, { cache: { enabled: true, defaultTtlSeconds: 90 } }],
     [{ cache: { key: { query: ['page'] } } }, { cache: { key: { query: { include: ['page'] } } } }],
     [{ client_max_body_size: '10m' }, { request: { bodyBytesMax: 10_485_760 } }],
