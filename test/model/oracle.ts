@@ -27,7 +27,7 @@ import {
 } from './route-meaning.ts';
 import { limitOf } from './shared-limits.ts';
 import { DENIED_STATUS, FORGED_HEADERS } from './sign-in.ts';
-import { isForSlice, slices } from './slices.ts';
+import { hasMissedSlice, isForSlice, slices } from './slices.ts';
 import { outage, staleness } from './stale-oracle.ts';
 import type { HeaderMap, Route } from './types.ts';
 import { isRevalidation, withdrawal } from './withdrawal-oracle.ts';
@@ -82,7 +82,8 @@ function anonymous(
   );
 }
 
-function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries, source }: Case): Faults {
+function* forwarding(one: Case): Faults {
+  const { isHit, request, route, guards, possibleGuards, deliveries, source } = one;
   const expected = [guards, possibleGuards].map((routes) => {
     const isPasswordChecked = routes.some(({ basicAuth }) => basicAuth);
     return forwardedHeaders(route, request, isPasswordChecked);
@@ -91,7 +92,7 @@ function* forwarding({ isHit, request, route, guards, possibleGuards, deliveries
   const forCache = expected.flatMap((headers) => [headers, ...anonymous(route, headers, vary)]);
   const forwarded = forwardedQuery(route, request);
   for (const { pool, target, headers } of deliveries) {
-    const allowed = isHit || isForSlice({ headers }) ? forCache : expected;
+    const allowed = isHit || hasMissedSlice(one) || isForSlice({ headers }) ? forCache : expected;
     if (!allowed.map(endToEnd).includes(endToEnd(headers)))
       yield `wrong headers: ${pool} got ${endToEnd(headers)}`;
     if (target !== withoutDotSegments(request.path) + forwarded) yield `wrong target: ${pool} got ${target}`;
@@ -173,6 +174,7 @@ function* explain(one: Case, all: readonly Case[]): Faults {
     !hasExpired &&
     !isHit &&
     !mayHaveEnded &&
+    !hasMissedSlice(one) &&
     !cacheStatus?.includes('shard-unavailable')
   )
     yield `no hit: ${predicted}`;

@@ -21,6 +21,14 @@ export function withSlices(route: Route): Route {
 /** No client of the model sends a range. */
 export const isForSlice = ({ headers }: Pick<Delivery, 'headers'>): boolean => headers.range !== undefined;
 
+/**
+ * The request hit a head whose slice was not stored yet, which depends on timing. It fetched the slice, or found the page
+ * changed and started over, so Cache-Status shows no hit.
+ */
+export const hasMissedSlice = ({ deliveries, slice, headers }: Case): boolean =>
+  (slice !== undefined && headers['cache-status']?.includes('fwd=partial') === true) ||
+  deliveries.some((one) => isForSlice(one) && one !== slice);
+
 /** What a server with ranges makes of a page. A page is shorter than a slice. */
 export function withRanges(reply: Reply, requested: HeaderMap): Reply {
   const headers = { ...reply.headers, 'accept-ranges': 'bytes' };
