@@ -18,6 +18,8 @@ export interface EventPrinterOptions {
   readonly log: (line: string) => void;
   /** Says where to find the remedies. Printed once, after the first problem. */
   readonly hint: string;
+  /** Called after a poll that has printed events. */
+  readonly onNews?: () => void;
 }
 
 export class EventPrinter {
@@ -60,7 +62,9 @@ export class EventPrinter {
     const page = await this.#api.events({ limit: PAGE }).catch(() => null);
     this.#isPolling = false;
     if (page === null) return;
-    for (const { at, text, isProblem } of this.#tail.read(page.events)) this.#print(at, text, isProblem);
+    const news = this.#tail.read(page.events);
+    for (const { at, text, isProblem } of news) this.#print(at, text, isProblem);
+    if (news.length > 0) this.#options.onNews?.();
   }
 
   #print(at: number, text: string, isProblem: boolean): void {

@@ -223,7 +223,6 @@ async function start(options: StartOptions): Promise<void> {
   reload = async () => {
     if (file === null) return notify('no configuration to reload: started without --config');
     await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
-    if (mayNeedMocks) await offerMocks?.(await configInUse({ control }));
   };
   const flags = options.state === null ? '' : ` --state ${shellQuoted(options.state)}`;
   const isChanged = given?.type === 'origins' && current !== null && !isSameConfig(current, given);
@@ -251,6 +250,13 @@ async function start(options: StartOptions): Promise<void> {
       if (!ending) log(line);
     },
     hint: `roundel: for details and next steps, run ${ROUNDEL} status${flags}`,
+    // Every change of the configuration is an event.
+    onNews() {
+      if (!mayNeedMocks || offerMocks === null || ending) return;
+      configInUse({ control })
+        .then(offerMocks)
+        .catch((error) => notify(`cannot start the mock origins: ${sentenceOf(error)}`));
+    },
   }).start();
   const url = publicUrl(edge, options.host);
   // The CLI finds the local server by this file.

@@ -183,9 +183,12 @@ describe('--config', { tags: 'slow' }, () => {
       write('my.json', responding('mine'));
       const edge = await start('--config', 'my.json');
       await expect(checkPorts(mockPorts(9001))).resolves.toBeUndefined();
-      await edge.stop();
       const pools = { web: { backends: [{ id: 'b', url: 'http://127.0.0.1:9002' }] } };
-      write('my.json', { pools, routes: [{ id: 'all', pool: 'web' }] });
+      const config = { pools, routes: [{ id: 'all', pool: 'web' }] };
+      await edge.api.putConfig(config);
+      await waitUntil(async () => (await edge.text('/hello')).startsWith('Hello from origin b'));
+      await edge.stop();
+      write('my.json', config);
       const mocked = await start('--config', 'my.json');
       expect(await mocked.text('/hello')).toMatch(/^Hello from origin b/);
       await mocked.stop();
