@@ -12,6 +12,8 @@ import { type Runner, startRunner } from '../model/runner.ts';
 import { SLICE_CONTROLS } from '../model/slices.ts';
 
 const DEFAULT_CONFIGS = 140;
+/** Whether a rare case occurs can depend on timing, so up to this many more are run until each has. */
+const SPARE_CONFIGS = 280;
 const CONTROLS = { ...ROUTE_CONTROLS, ...CACHE_CONTROLS, ...SLICE_CONTROLS };
 
 function setting(name: string): number | undefined {
@@ -38,13 +40,21 @@ function checkConfigs(firstSeed: number, configs: number): void {
   /** By kind of violation, with the first of each as its example. */
   const failures = new Map<string, { property: string; count: number; example: string }>();
   const coverage = new Map<string, number>();
+  const missing = () => Object.keys(CONTROLS).filter((name) => !coverage.get(name));
+  const checksCoverage = configs >= DEFAULT_CONFIGS;
   let runner: Runner;
 
   beforeAll(
     async () => {
       runner = await startRunner();
-      const seeds = Array.from({ length: configs }, (_, n) => firstSeed + n);
-      for (const group of Map.groupBy(seeds, groupOf).values()) {
+      const groupsOf = (first: number, length: number) =>
+        Map.groupBy(
+          Array.from({ length }, (_, n) => first + n),
+          groupOf,
+        ).values();
+      const spare = checksCoverage ? [...groupsOf(firstSeed + configs, SPARE_CONFIGS)] : [];
+      for (const group of [...groupsOf(firstSeed, configs), ...spare]) {
+        if (spare.includes(group) && missing().length === 0) break;
         for (const history of await runner.play(group.map(generateSite))) {
           const cases = casesOf(history);
           for (const violation of violationsOf(cases)) {
@@ -73,9 +83,9 @@ function checkConfigs(firstSeed: number, configs: number): void {
       expect.fail(found.map(({ count, example }) => `${count} like this. ${example}`).join('\n\n'));
   });
 
-  if (configs < DEFAULT_CONFIGS) return;
+  if (!checksCoverage) return;
   it('hits, refusals, purges, every transport and every feature occurred', () => {
     console.log(Object.fromEntries(coverage));
-    expect(Object.keys(CONTROLS).filter((name) => !coverage.get(name))).toEqual([]);
+    expect(missing()).toEqual([]);
   });
 }
