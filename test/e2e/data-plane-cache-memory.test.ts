@@ -354,19 +354,32 @@ describe('a paused client', () => {
     expect([bytes, await outcomeOf(paused)]).toEqual([1 + copies * pattern.length, 'aborted']);
   });
 
-  it('keeps its buffer if the stored response was replaced', async () => {
-    const stored = file(20 * MIB);
-    const paused = await openUntil(stored.path, /; stored/);
-    await untilStored(stored.path);
-    const { fetches } = stored;
-    paths.set(stored.path, serveAgain(stored, changed));
-    await product.admin('/v1/purge', { method: 'POST', json: { urls: [`http://site.test${stored.path}`] } });
-    (await openUntil(file(25 * MIB).path, /detail=no-memory/)).destroy();
-    await waitUntil(async () => {
-      (await open(file(25 * MIB).path)).destroy();
-      return stored.fetches > fetches;
-    });
-    await expectBody(paused, 20 * MIB);
+  /** Returns a paused client of a purged response, once its reader has looked for the rest at the changed origin. */
+  async function pauseOnChanged(bytes: number): Promise<IncomingMessage | null> {
+    const { gate, release } = closedGate();
+    const purged = file(bytes, { gate });
+    const paused = await open(purged.path);
+    paths.set(purged.path, serveAgain(purged, changed));
+    // Before the body arrives, since a reader may move to the shard as soon as the response is stored.
+    await purge(purged.path);
+    release();
+    try {
+      expect(statusOf(paused)).toContain('; stored');
+      const hasRefetched = async () => {
+        (await open(file(25 * MIB).path)).destroy();
+        return purged.fetches > 1;
+      };
+      await waitUntil(hasRefetched, { timeoutMs: 20_000, pollMs: 200 });
+      return paused;
+    } catch {
+      // An earlier test still held the memory, or the kernel's buffers took the whole body.
+      paused.destroy();
+      return null;
+    }
+  }
+
+  it('keeps its buffer if the response was purged and the origin has changed', async () => {
+    await expectBody(await waitUntil(() => pauseOnChanged(25 * MIB)), 25 * MIB);
   });
 
   it('times out and releases the origin, while a slow one goes on', async () => {
