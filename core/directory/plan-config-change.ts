@@ -13,7 +13,7 @@ import type { Config, ConfigDocument } from '../config/schema/schema.ts';
 import { sizeErrors } from '../config/validate/document-size.ts';
 import { parseConfig } from '../config/validate/parse-config.ts';
 import { checkSecrets } from '../config/validate/secret-rules.ts';
-import { warningsAbout } from '../config/validate/warnings.ts';
+import { warningsAbout } from '../config/warnings/warnings.ts';
 import { type MembersByPool, withMembers } from '../discovery/members.ts';
 import type { NewEvent } from '../events/event.ts';
 import { newPreviewBudget, previewPool } from '../load-balancing/selection/preview-shares.ts';

@@ -2,7 +2,7 @@
 // a pool without a usable backend.
 
 import type { Backend } from '../config/schema/schema.ts';
-import { compileHasUsableBackend } from '../config/validate/pool-warnings.ts';
+import { compileHasUsableBackend } from '../config/warnings/pool-warnings.ts';
 import { listed, plain } from '../text/plain-text.ts';
 import { noRoute, noUsableBackend, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../core/config/warnings/warnings.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { requestEdge } from './request-edge.ts';

@@ -5,7 +5,7 @@ import type { DnsDiscovery } from '../../core/config/schema/discovery-schema.ts'
 import { backendId } from '../../core/config/schema/names.ts';
 import { configSchema } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../core/config/warnings/warnings.ts';
 import { lookupProblem } from '../../core/discovery/lookup-problem.ts';
 import { afterFailure, afterSuccess, NO_LOOKUP_YET } from '../../core/discovery/lookup-state.ts';
 import { withMembers } from '../../core/discovery/members.ts';

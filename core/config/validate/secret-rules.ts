@@ -1,11 +1,9 @@
-// Finds references to secrets that the Worker cannot use, and variables that were probably meant as references.
-import { credentialFieldsOf, type UnusableSecret, unusableSecrets } from '../credential-fields.ts';
+// Finds references to secrets that the Worker cannot use.
+import { type UnusableSecret, unusableSecrets } from '../credential-fields.ts';
 import { pathAsWritten } from '../route-defaults.ts';
 import { type FieldError, formatPath } from '../schema/field-error.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import { SECRET_ADVICE } from '../schema/resolve-secret.ts';
 import type { Config } from '../schema/schema.ts';
-import { secretVariableWarning, variableIn } from './name-warnings.ts';
 
 /** A longer list would not help the reader. */
 const LISTED_MAX = 50;
@@ -29,14 +27,4 @@ export function checkSecrets(
     if (list.size < LISTED_MAX) list.set(path, { path, message: `${unusable.problem}: ${SECRET_ADVICE}` });
   }
   return { errors: [...errors.values()], warnings: [...warnings.values()] };
-}
-
-export function warnAboutSecretVariables(config: Config, warn: ReportIssue): void {
-  for (const { path, value, kind } of credentialFieldsOf(config)) {
-    // A header that is sent with something like `${host}` gets the warning about placeholders.
-    if (typeof value !== 'string' || (kind === 'header' && path[2] !== 'match' && variableIn(value)))
-      continue;
-    const warning = secretVariableWarning(value);
-    if (warning !== null) warn(path, warning);
-  }
 }

@@ -6,7 +6,7 @@ import type { Alert } from '../../../core/alerts/alert-tracker.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { evaluateResponse, webhookOf } from '../../../core/alerts/webhook.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 import { SERVICES, shownBy } from '../../support/alert-services.ts';
 
 const receiver = (change: Partial<ResolvedReceiver>): ResolvedReceiver => ({

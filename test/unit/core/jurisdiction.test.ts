@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { defaultRegions, JURISDICTION_REGIONS, REGIONS } from '../../../core/config/schema/regions.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 import { confineObject, confineWorker, jurisdictionSetting } from '../../../core/directory/jurisdiction.ts';
 import { refusalIn } from '../../../core/directory/refusals.ts';
 import { witnessRegion } from '../../../core/directory/witnesses.ts';

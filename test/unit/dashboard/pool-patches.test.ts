@@ -4,7 +4,7 @@ import { mergePatch } from '../../../core/config/merge-patch.ts';
 import type { ConfigDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 import { outageOf } from '../../../dashboard/views/pools/consequences.ts';
 import { shareChanges } from '../../../dashboard/views/pools/key-shares.ts';
 import {

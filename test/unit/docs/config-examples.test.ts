@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 
 const DOCS = new URL('../../../docs/', import.meta.url);
 const MUST_HAVE_EXAMPLES = ['load-balancing.md', 'caching.md', 'routing.md', 'reference/configuration.md'];

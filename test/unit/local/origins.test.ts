@@ -1,7 +1,7 @@
 // `--origin`: how its values are read, and the configuration that they stand for.
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 import { chooseConfig } from '../../../local/start/choose-config.ts';
 import { pointsAtMocks } from '../../../local/start/mocks-on-demand.ts';
 import { parseStartOptions, type StartOptions } from '../../../local/start/start-options.ts';

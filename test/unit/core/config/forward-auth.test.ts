@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { REDACTED, redactConfig } from '../../../../core/config/secrets.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 const backends = [{ id: 'a', url: 'https://a.test' }];
 const pools = { app: { backends }, auth: { backends } };

@@ -18,7 +18,7 @@ import type { Path } from '../../../../core/config/schema/refuse.ts';
 import { conflicts } from '../../../../core/config/validate/example-conflicts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 type Fields = Record<string, unknown>;
 

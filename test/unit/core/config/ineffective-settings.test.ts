@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { mergePatch } from '../../../../core/config/merge-patch.ts';
 import { STRATEGY_TYPES } from '../../../../core/config/schema/strategy-schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import { createBalancer } from '../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import { buildHashRing } from '../../../../core/sharding/hash-ring.ts';

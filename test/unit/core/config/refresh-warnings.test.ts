@@ -1,7 +1,7 @@
 // The warning about timeouts that a background refresh cannot reach on Cloudflare.
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 const backends = [{ id: 'a', url: 'http://a.example' }];
 const REFRESHING = { enabled: true, staleWhileRevalidateSeconds: 60 };

@@ -12,7 +12,7 @@ import {
 } from '../../../../core/config/secrets.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import { hashOf } from '../../../support/site-passwords.ts';
 
 const pools = {

@@ -1,7 +1,7 @@
 // Warnings about shadowed routes, and about access rules that an earlier route bypasses.
 import { expect, it } from 'vitest';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { warnAboutRouteOrder } from '../../../../core/config/validate/route-order-warnings.ts';
+import { warnAboutRouteOrder } from '../../../../core/config/warnings/route-order-warnings.ts';
 
 function warningsOf(...routes: object[]): string[] {
   const warnings: string[] = [];

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { compileRoutes } from '../../../../core/config/routing/route-table.ts';
 import { inRuleOrder } from '../../../../core/config/routing/rule-order.ts';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { warnAboutRouteOrder } from '../../../../core/config/validate/route-order-warnings.ts';
-import { warnAboutVisitors } from '../../../../core/config/validate/visitor-warnings.ts';
+import { warnAboutRouteOrder } from '../../../../core/config/warnings/route-order-warnings.ts';
+import { warnAboutVisitors } from '../../../../core/config/warnings/visitor-warnings.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 
 const parsed = (routes: object[]) =>

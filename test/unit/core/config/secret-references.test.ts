@@ -10,7 +10,7 @@ import { resolveSecret, SecretResolver } from '../../../../core/config/schema/re
 import { configSchema } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { checkSecrets } from '../../../../core/config/validate/secret-rules.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { constantHeadersOf } from '../../../../core/site-rules/header-templates.ts';
 

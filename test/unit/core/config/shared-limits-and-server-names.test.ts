@@ -1,7 +1,7 @@
 // The validation of `rateLimit.name` and `tlsServerName`.
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 function parse(backend: object, ...limits: object[]) {
   return parseConfig({

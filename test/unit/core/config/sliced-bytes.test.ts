@@ -1,7 +1,7 @@
 // The validation of `cache.maxSlicedBytes`, and the warning if slices have no store.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 const PATH = 'routes[0].cache.maxSlicedBytes';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { REGIONS } from '../../../../core/config/schema/regions.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 /** Returns each warning's path and message. The document needs a route, or there is a warning about that too. */
 function warningsOf(document: object): readonly (readonly [path: string, message: string])[] {

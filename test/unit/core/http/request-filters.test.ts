@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
-import { warnAboutFilters } from '../../../../core/config/validate/filter-warnings.ts';
+import { warnAboutFilters } from '../../../../core/config/warnings/filter-warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import {
   filterCookies,

@@ -1,7 +1,7 @@
 // Which routes a purge concerns, and the warnings about `purgeAllow`.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { parseTarget } from '../../../../core/http/url/target.ts';
 import { evaluatePurge } from '../../../../core/purge-method/evaluate-purge.ts';

@@ -1,7 +1,7 @@
 // `routes[].rewrite`: its validation, how paths are filled, and which response wins.
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import { warningsAbout } from '../../../../core/config/validate/warnings.ts';
+import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import { fillPath, triggers, wins } from '../../../../core/site-rules/rewrite.ts';
 
 const pools = { app: { backends: [{ id: 'a', url: 'http://app.test' }] } };

@@ -2,8 +2,8 @@
 // its recommendation. test/e2e/bench-choose.test.ts runs the command, with `--url` and `--live`.
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument, Pool } from '../../../../core/config/schema/schema.ts';
-import { warnAboutBalancing } from '../../../../core/config/validate/balancing-warnings.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { warnAboutBalancing } from '../../../../core/config/warnings/balancing-warnings.ts';
 import { buildModel, poolNameIn } from '../../../../tools/bench/choose/build-model.ts';
 import { candidatesFor } from '../../../../tools/bench/choose/candidates.ts';
 import { type Cell, cellOf, estimate } from '../../../../tools/bench/choose/cell.ts';
