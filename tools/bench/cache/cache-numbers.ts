@@ -4,6 +4,7 @@
 import type { Misses } from '../harness/eviction/simulate.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
+import { mean } from '../support/statistics.ts';
 import type { SpeedRow } from './speed.ts';
 
 export interface CacheRow extends Misses {
@@ -40,8 +41,6 @@ export function cacheNumbers({ results, speed, traces, haveGoals }: Measured): N
       return known.length < others.length ? [] : [mine[field] / Math.min(...known)];
     });
   const worst = (values: readonly number[]): number => Math.max(...values);
-  const mean = (values: readonly number[]): number =>
-    values.reduce((sum, value) => sum + value, 0) / values.length;
   const ofSized = own.filter(({ trace }) => sized.has(trace));
 
   const figures: [figure: string, values: number[], of: typeof mean, relation: '≤' | '≥', goal: number][] = [

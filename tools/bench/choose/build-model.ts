@@ -1,11 +1,12 @@
 // Makes the model of a pool from its configuration, the flags, a log and measurements, and says where each figure came
 // from. A flag wins over the log, the log over the deployment, and that over the defaults.
+
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { type Member, withMembers } from '../../../core/discovery/members.ts';
 import { isInRotation } from '../../../core/in-rotation.ts';
 import { counted, listed, plain } from '../../../core/text/plain-text.ts';
 import { InputError } from '../support/input-error.ts';
-import { mean } from './cell.ts';
+import { mean } from '../support/statistics.ts';
 import { type ChooseFlags, DEFAULTS } from './choose-options.ts';
 import type { LogReading } from './logged-traffic.ts';
 import type { MeasuredPool } from './measured-pool.ts';

@@ -1,4 +1,5 @@
 // Combines the replications of one strategy in one scenario into the figures of the table.
+import { mean, sum } from '../support/statistics.ts';
 import { type Model, type Scenario, serversIn } from './model.ts';
 import type { Run } from './simulate-pool.ts';
 
@@ -27,9 +28,6 @@ const SIGMAS = 3;
 const NEAR_CAPACITY = 0.9;
 /** Student's t, two-sided, 95 %, from one degree of freedom on. More than there are here are treated as the last. */
 const T = [12.706, 4.303, 3.182, 2.776, 2.571, 2.447, 2.365, 2.306, 2.262];
-
-export const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
-export const mean = (values: readonly number[]): number => sum(values) / values.length;
 
 /** Of a sample; 0 with fewer than two values. */
 export function standardDeviation(samples: readonly number[]): number {

@@ -1,9 +1,9 @@
 // The report of `bench choose` as text of at most 100 columns: what was simulated, the table, and the recommendation.
 import { counted } from '../../../core/text/plain-text.ts';
 import { COLUMNS, wrapped } from '../report/terminal-text.ts';
-import { median } from '../support/statistics.ts';
+import { median, sum } from '../support/statistics.ts';
 import type { Source } from './build-model.ts';
-import { type Cell, sum } from './cell.ts';
+import type { Cell } from './cell.ts';
 import type { LiveCell, LiveResult } from './live-run.ts';
 import { SCENARIOS, type Scenario } from './model.ts';
 import type { Row } from './recommend.ts';

@@ -1,12 +1,13 @@
 // Reads from a running deployment what it has measured of a pool in the last five minutes, and which backends its
 // discovery has found. It only reads from the admin API.
+
 import type { Health } from '../../../core/api/status.ts';
 import type { BackendTraffic, Stats } from '../../../core/api/telemetry.ts';
 import type { Member } from '../../../core/discovery/members.ts';
 import { connect, findConnection, toFailure } from '../../../local/admin/connection.ts';
 import { StartError } from '../../../local/support/start-error.ts';
 import { InputError } from '../support/input-error.ts';
-import { sum } from './cell.ts';
+import { sum } from '../support/statistics.ts';
 import { ofP50AndP99, type ServiceTime } from './service-time.ts';
 
 export interface MeasuredPool {

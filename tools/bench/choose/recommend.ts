@@ -3,8 +3,9 @@
 
 import { UNWEIGHTED } from '../../../core/config/schema/strategy-types.ts';
 import { isInRotation } from '../../../core/in-rotation.ts';
+import { mean, sum } from '../support/statistics.ts';
 import { type Candidate, hashes } from './candidates.ts';
-import { type Cell, estimate, mean, sum } from './cell.ts';
+import { type Cell, estimate } from './cell.ts';
 import { capacityOf, firstTier, type Model, SCENARIOS, type Scenario } from './model.ts';
 import { listText, numberText, percentText, WHEN } from './words.ts';
 

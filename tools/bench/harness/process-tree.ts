@@ -1,5 +1,7 @@
 // Measures a process together with all its descendants. It reads Linux's /proc, and throws elsewhere.
+
 import { readdirSync, readFileSync } from 'node:fs';
+import { sum } from '../support/statistics.ts';
 
 const CLOCK_TICK_MS = 10;
 
@@ -62,5 +64,3 @@ function read(path: string): string {
     return '';
   }
 }
-
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);

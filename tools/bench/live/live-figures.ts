@@ -4,7 +4,7 @@ import type { Turn } from '../harness/compare.ts';
 import { summarize } from '../harness/summarize.ts';
 import type { OpenResult } from '../load/open-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { median, quantile } from '../support/statistics.ts';
+import { median, quantile, sum } from '../support/statistics.ts';
 import { BESIDE_MISSES, STALLS, WORKLOADS, type WorkloadName } from './workloads.ts';
 
 export type ClosedTurn = Omit<Turn, 'bodyBytes' | 'elapsedMs'>;
@@ -45,8 +45,6 @@ export interface Latency {
   /** The time in milliseconds within which 99 % of the requests were sent. This delay is not the contender's. */
   readonly lateP99: number;
 }
-
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** `turns` and `base` are in the order of the rounds. */
 export function throughputOf(turns: readonly ClosedTurn[], base: readonly ClosedTurn[]): Throughput {

@@ -5,6 +5,7 @@ import { kvPath } from '../../../worker/api/client.ts';
 import { residentBytes, watchMemory } from '../harness/process-usage.ts';
 import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
+import { sum } from '../support/statistics.ts';
 import { until } from '../support/until.ts';
 import { type Cache, type Contender, VARNISH } from './caches.ts';
 
@@ -29,7 +30,6 @@ const MIB = 1024 * 1024;
 /** For rounds that end by their request count. */
 const HOUR_MS = 3_600_000;
 
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 const memoryOf = ({ pids }: Cache): number => sum(pids.map((pid) => residentBytes(pid) ?? 0));
 const perSecond = (rounds: readonly ClosedResult[]): number =>
   (1_000 * sum(rounds.map((one) => one.requests - one.failures))) / sum(rounds.map((one) => one.elapsedMs));

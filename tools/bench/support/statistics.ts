@@ -1,5 +1,10 @@
 // The statistics that several labs use.
 
+export const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
+
+/** NaN without values. */
+export const mean = (values: readonly number[]): number => sum(values) / values.length;
+
 /** The q-quantile (q from 0 to 1) by nearest rank; NaN without values. O(n log n). */
 export function quantile(values: readonly number[], q: number): number {
   const sorted = [...values].sort((a, b) => a - b);
