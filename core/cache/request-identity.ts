@@ -56,12 +56,12 @@ const ANY_CREDENTIAL = 'any credential';
  * credential that may have any name. They count like copied headers, unless the route declares them harmless.
  */
 export function sessionHeaders(
-  fields: Fields,
+  fields: () => Fields,
   keyParts: SelectingFields,
   { shareWithCookies, shareWithCredentials }: Pick<CachePolicy, 'shareWithCookies' | 'shareWithCredentials'>,
 ): readonly string[] {
   if (!shareWithCredentials) return [ANY_CREDENTIAL];
-  return !shareWithCookies && requestCookies(fields, keyParts) === 'unkeyed' ? ['cookie'] : [];
+  return !shareWithCookies && requestCookies(fields(), keyParts) === 'unkeyed' ? ['cookie'] : [];
 }
 
 /** Only 16 bits, because the hash is stored and must not help to guess a password. */

@@ -278,14 +278,14 @@ export class RequestContext {
   }
 }
 
-/** The key parts of a request that an auth service has admitted. `ownFields` is called only if `copied` is empty. */
+/** The key parts of a request that an auth service has admitted. `ownFields` is called only if the cookies matter. */
 export function admittedKeyParts(
   keyParts: SelectingFields,
   copied: readonly string[],
   route: Route,
   ownFields: () => Fields,
 ): SelectingFields {
-  const identity = copied.length > 0 ? copied : sessionHeaders(ownFields(), keyParts, route.cache);
+  const identity = copied.length > 0 ? copied : sessionHeaders(ownFields, keyParts, route.cache);
   return withIdentityPart(keyParts, identity);
 }
 
