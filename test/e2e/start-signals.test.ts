@@ -259,7 +259,7 @@ it('SIGUSR2 while the process restarts waits for it', { tags: 'slow' }, async (t
   command.child.kill('SIGUSR2');
   process.kill(pid, 'SIGKILL');
   await waitUntil(() => /reloaded|reload failed/.test(command.stderr()));
-  // It reports waiting only if its call fails before the restart, which a slow machine may prevent.
+  // On a slow machine the restart may come first. test/unit/local/reload-config.test.ts holds the retries.
   expect(command.stderr()).toContain('reloaded');
   await waitUntil(async () => (await call('/version')).body === 'two');
   expect(await events('reload-failed')).toEqual([]);

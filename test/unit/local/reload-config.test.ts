@@ -1,0 +1,28 @@
+// A reload while the edge is down. With real processes, timing decides whether it meets the outage.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { reloadConfig } from '../../../local/start/reload-config.ts';
+
+it('reports once that it is waiting, and applies the file when the edge responds', async (test) => {
+  const statePath = mkdtempSync(join(tmpdir(), 'roundel-reload-'));
+  test.onTestFinished(() => rmSync(statePath, { recursive: true }));
+  const path = join(statePath, 'config.json');
+  const config = { routes: [{ id: 'all', respond: { body: 'two' } }] };
+  writeFileSync(path, JSON.stringify(config));
+  const [sent, lines, events]: [unknown[], string[], string[]] = [[], [], []];
+  await reloadConfig({
+    path,
+    statePath,
+    async control(_path, { body = '' } = {}) {
+      if (sent.push(JSON.parse(body)) < 3) throw new Error('connect ECONNREFUSED');
+      return { status: 200, body: '{}' };
+    },
+    events: { post: (type) => void events.push(type) },
+    notify: (line) => lines.push(line),
+  });
+  expect(sent).toEqual([config, config, config]);
+  expect(lines).toEqual([expect.stringMatching(/waiting.*ECONNREFUSED/), `reloaded ${path}`]);
+  expect(events).toEqual(['reload-succeeded']);
+});
