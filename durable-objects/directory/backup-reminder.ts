@@ -5,6 +5,7 @@ import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { BackupDriverRpc } from '../interfaces/backup-driver.ts';
+import { bound } from '../shared/other-objects.ts';
 
 export interface ReminderEnv {
   readonly PURGE_COORDINATOR: DurableObjectNamespace;
@@ -20,7 +21,7 @@ export async function remindOfBackups(env: ReminderEnv, { backup, shards }: Conf
   if (backup === undefined) return null;
   try {
     const home = homeOf(env.ROUNDEL_HOME, shards.regions);
-    const driver = singleObject<BackupDriverRpc>(env.PURGE_COORDINATOR, 'backup-driver', home);
+    const driver = singleObject<BackupDriverRpc>(bound(env, 'PURGE_COORDINATOR'), 'backup-driver', home);
     if ((await within(driver.remindOfBackups(), TIMEOUT_MS)) !== null) return Date.now() + EVERY_MS;
   } catch (error) {
     console.warn(`Cannot remind the backup driver: ${String(error)}`);

@@ -6,13 +6,14 @@ import { homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
+import { isNamespace, missingBindingsOf } from '../../core/directory/missing-bindings.ts';
 import { hasHigherNumbers, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import { withMembers } from '../../core/discovery/members.ts';
 import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
-import { healthMonitorOf, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
+import { bound, healthMonitorOf, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
@@ -110,7 +111,7 @@ export class DirectoryState {
     });
     this.healthStatuses = new HealthStatusStore(sql, meta);
     this.outbox = new MonitorOutbox(sql, (pool, vantage) =>
-      healthMonitorOf(env.HEALTH_MONITOR, pool, vantage),
+      healthMonitorOf(bound(env, 'HEALTH_MONITOR'), pool, vantage),
     );
     this.record = new RecordStore({
       meta,
@@ -139,6 +140,7 @@ export class DirectoryState {
       record: this.record,
       known,
       hasReplicas: env.ROUNDEL_HAS_MEMBERS !== undefined,
+      missingBindings: isNamespace(env.SHARD_REPLICA) ? null : missingBindingsOf(env),
       now: () => Date.now(),
       randomId,
       callWitness: (witness, offer) => witnessOf(env, ctx.id, witness).witness(offer),

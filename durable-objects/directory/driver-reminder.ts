@@ -5,6 +5,7 @@ import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { JobRecord } from '../../core/resharding/job/job.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardDriverRpc } from '../interfaces/shard-driver.ts';
+import { bound } from '../shared/other-objects.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 
 /**
@@ -25,7 +26,7 @@ export async function remindOfShards(env: ReminderEnv, jobRecord: () => JobRecor
   if ((dueAt() ?? Number.POSITIVE_INFINITY) <= Date.now()) {
     try {
       const driver = singleObject<ShardDriverRpc>(
-        env.PURGE_COORDINATOR,
+        bound(env, 'PURGE_COORDINATOR'),
         'shard-driver',
         homeOf(env.ROUNDEL_HOME),
       );

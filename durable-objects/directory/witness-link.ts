@@ -55,6 +55,8 @@ export interface WitnessLinkParts {
   readonly known: WitnessCache;
   /** The host knows that shards have storage. */
   readonly hasReplicas: boolean;
+  /** Set if the witnesses have no binding. The error then names that cause instead of their silence. */
+  readonly missingBindings?: string | null;
   now(): number;
   randomId(): string;
   callWitness(witness: number, offer: WitnessOffer): Promise<WitnessReply>;
@@ -193,7 +195,8 @@ export class WitnessLink {
     switch (decision.type) {
       case 'wait':
         throw new Error(
-          waitingForWitnessesMessage(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)),
+          this.#parts.missingBindings ??
+            waitingForWitnessesMessage(WITNESS_NAMES.filter((_, witness) => replies[witness] === null)),
         );
       case 'refuse':
         throw new Error(NO_MAP);

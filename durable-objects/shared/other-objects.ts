@@ -3,6 +3,7 @@
 
 import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';
+import { isNamespace, missingBindingsOf, type ObjectBinding } from '../../core/directory/missing-bindings.ts';
 import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import type { DirectoryRpc, ShardGroup } from '../interfaces/directory.ts';
@@ -15,8 +16,17 @@ interface Home {
   readonly ROUNDEL_HOME?: string;
 }
 
+/** Throws an error that names a missing binding, where its use would throw a TypeError that names nothing. */
+export function bound<Name extends ObjectBinding>(
+  env: Readonly<Record<Name, DurableObjectNamespace>>,
+  name: Name,
+): DurableObjectNamespace {
+  if (!isNamespace(env[name])) throw new Error(`${missingBindingsOf(env)}`);
+  return env[name];
+}
+
 export function directoryOf(env: Home & { readonly DIRECTORY: DurableObjectNamespace }): DirectoryRpc {
-  return singleObject(env.DIRECTORY, 'directory', homeOf(env.ROUNDEL_HOME));
+  return singleObject(bound(env, 'DIRECTORY'), 'directory', homeOf(env.ROUNDEL_HOME));
 }
 
 /** Any other object of the Directory's class has witnesses of its own, so that it cannot overwrite these. */
@@ -25,8 +35,8 @@ export function witnessOf(
   directory: DurableObjectId,
   witness: number,
 ): WitnessRpc {
-  const suffix = env.DIRECTORY.idFromName('directory').equals(directory) ? '' : `/${directory}`;
-  const id = env.SHARD_REPLICA.idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
+  const suffix = bound(env, 'DIRECTORY').idFromName('directory').equals(directory) ? '' : `/${directory}`;
+  const id = bound(env, 'SHARD_REPLICA').idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
   const locationHint = witnessRegion(witness, homeOf(env.ROUNDEL_HOME)) as DurableObjectLocationHint;
   return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
 }
@@ -67,7 +77,7 @@ export async function recordEvents(
   if (events.length === 0) return;
   try {
     const home = homeOf(env.ROUNDEL_HOME, regions);
-    await singleObject<TelemetryRpc>(env.TELEMETRY, 'telemetry', home).record(events);
+    await singleObject<TelemetryRpc>(bound(env, 'TELEMETRY'), 'telemetry', home).record(events);
   } catch (error) {
     const named = events.map(({ type, subject }) => `"${type}" of "${subject}"`);
     console.warn(`Cannot record ${named.join(', ')}: ${String(error)}`);

@@ -75,7 +75,8 @@ async function start(missing: readonly string[] = [], variables: Record<string, 
   onTestFinished(() => runtime.dispose());
   const { origin: url } = await runtime.ready;
   const status = async () => (await (await fetch(`${url}/_roundel/v1/status`, ADMIN)).json()) as Status;
-  return { url, status, adviceLogged: () => log.filter((line) => line.includes(MISSING_BINDINGS_ADVICE)) };
+  const adviceLogged = () => log.filter((line) => line.includes(MISSING_BINDINGS_ADVICE));
+  return { url, status, log, adviceLogged };
 }
 
 it('is what the manual shows, and has the bindings of the product', () => {
@@ -133,3 +134,14 @@ it.each([
   expect([response.status, response.headers.get('retry-after')]).toEqual([503, null]);
   expect(await response.json()).toMatchObject({ detail: expect.stringContaining(name) });
 });
+
+it.each(['SHARD_REPLICA', 'TELEMETRY'])(
+  'without %s, the objects that call it log that cause',
+  async (name) => {
+    const { url, log, adviceLogged } = await start([name]);
+    const body = await (await fetch(`${url}/_roundel/v1/config`, ADMIN)).text();
+    await waitUntil(async () => log.length > adviceLogged().length);
+    expect(log.filter((line) => !line.includes(name))).toEqual([]);
+    expect(body).not.toContain('witness');
+  },
+);

@@ -159,7 +159,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       write: (...entry) => cache.write(...entry),
     },
   });
-  const snapshots = new SnapshotSource({ now, random, directory, sleep, proofs, shared });
+  const snapshots = new SnapshotSource({ now, random, directory, sleep, proofs, shared, missingBindings });
   const fetchKey = async (): Promise<string> => {
     const key = await within(telemetryObject().explainKey(), EXPLAIN_KEY_WAIT_MS);
     if (key === null) throw new Error(`no key within ${EXPLAIN_KEY_WAIT_MS} ms`);

@@ -44,6 +44,8 @@ const CHECK_SPACING_MS = 50;
 /** The delay that sharing may add before the query: the pause after a check of the cache, and reading both entries. */
 const SHARING_MS = CHECK_SPACING_MS + 2 * SEALED_READ_MS;
 const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
+/** Only a deployment adds a binding, and the runtime logs every failed call, which would bury the advice. */
+const MISSING_BINDING_BACKOFF: BackoffRange = { minMs: 60_000, maxMs: 60_000 };
 /**
  * Polling slows down as the number of waiters grows, or thousands of them would keep the isolate from reading the
  * reply.
@@ -65,6 +67,8 @@ export interface SnapshotSourceDependencies {
   /** Passive health checks to send with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
   readonly shared?: SharedSnapshots;
+  /** The clause that names the bindings which this Worker lacks. */
+  readonly missingBindings?: string | null;
 }
 
 /** The request that needs the snapshot. */
@@ -348,8 +352,14 @@ export class SnapshotSource {
       // The edge goes on with the copy that it has.
       this.#keepWaitingUntil = Number.NEGATIVE_INFINITY;
       this.#refusal = refusalIn(error);
-      this.#backoff.recordFailure(now(), isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF);
+      this.#backoff.recordFailure(now(), this.#backoffAfter(error));
     }
+  }
+
+  #backoffAfter(error: unknown): BackoffRange {
+    const { missingBindings } = this.#deps;
+    if (missingBindings && String(error).includes(missingBindings)) return MISSING_BINDING_BACKOFF;
+    return isOverloaded(error) ? OVERLOAD_BACKOFF : RETRY_BACKOFF;
   }
 
   #maySwitchOn(caller: SnapshotCaller): boolean {

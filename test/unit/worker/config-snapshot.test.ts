@@ -7,7 +7,7 @@ import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/in
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test advances it. */
-function setUp(configMs = 2_000) {
+function setUp(configMs = 2_000, missingBindings: string | null = null) {
   let nowMs = 1_000_000;
   const timers: { at: number; fire: () => void }[] = [];
   const queries: SnapshotRequest[] = [];
@@ -33,6 +33,7 @@ function setUp(configMs = 2_000) {
   const source = new SnapshotSource({
     random: { next: () => 0 },
     proofs,
+    missingBindings,
     now: () => nowMs,
     sleep,
     directory: () => ({
@@ -429,4 +430,18 @@ it('passes on why an empty Directory refuses, but none of its other errors, whic
   directory.failure = 'Cannot use configuration version 2: secret';
   await getCurrent();
   expect(source.refusal()).toBeNull();
+});
+
+it('does not keep querying a Directory that fails for a binding which this Worker lacks', async () => {
+  const lacks = 'the Worker lacks the Durable Object binding SHARD_REPLICA';
+  const queriesOf = async (missingBindings: string | null, failure: string) => {
+    const { directory, queries, getCurrent } = setUp(2_000, missingBindings);
+    Object.assign(directory, { fails: true, failure });
+    await getCurrent();
+    return queries.length;
+  };
+  expect(await queriesOf(lacks, lacks)).toBe(1);
+  expect(await queriesOf(lacks, 'unreachable')).toBeGreaterThan(1);
+  // The deployment that adds the binding may reach the Directory later than this isolate.
+  expect(await queriesOf(null, lacks)).toBeGreaterThan(1);
 });
