@@ -5,6 +5,7 @@ import { sleep } from '../../runtime/waiting.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import type { BackendFlags } from './backends.ts';
 import { Failure } from './failure.ts';
+import { suggestingFullUrl } from './full-url.ts';
 import type { ResizeFlags } from './resize.ts';
 import type { RestoreFlags } from './restore.ts';
 import { command } from './run.ts';
@@ -179,16 +180,17 @@ command<{ method: string; header?: string[]; clientIp?: string }>(
   program,
   'explain <url>',
   'Shows the route, cache decision and backend for a request, without sending it.',
-  async (api, output, { method, header = [], clientIp }, [url = '']) => {
+  async (api, output, { method, header = [], clientIp }, [url = ''], connection) => {
     const headers = Object.fromEntries(
       header.map((line) => [line.replace(/:.*/s, ''), line.replace(/^[^:]*:\s*/, '')]),
     );
-    return (await inspection()).showExplanation(api, output, {
+    const shown = (await inspection()).showExplanation(api, output, {
       url,
       method,
       headers,
       ...(clientIp ? { clientIp } : {}),
     });
+    return suggestingFullUrl(shown, [url], connection);
   },
   (cmd) =>
     cmd
@@ -208,10 +210,17 @@ command<PurgeFlags>(
   program,
   'purge [urls...]',
   'Purges cached responses everywhere. Exit status 1 until every shard has confirmed.',
-  async (api, output, { tag = [], prefix = [], namespace = [], all = false, soft = false, dryRun }, urls) => {
+  async (
+    api,
+    output,
+    { tag = [], prefix = [], namespace = [], all = false, soft = false, dryRun },
+    urls,
+    connection,
+  ) => {
     const { previewPurge, purge } = await import('./purge.ts');
     const selection = { urls, tags: tag, prefixes: prefix, namespaces: namespace, all, soft };
-    return dryRun ? previewPurge(api, output, selection) : purge(api, output, selection);
+    const call = (dryRun ? previewPurge : purge)(api, output, selection);
+    return suggestingFullUrl<unknown>(call, [...urls, ...prefix], connection);
   },
   (cmd) =>
     cmd

@@ -5,7 +5,14 @@ import type { ApiClient } from '../../worker/api/client.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type ConnectionFlags, connect, findConnection, isEdgeSpecified, toFailure } from './connection.ts';
+import {
+  type Connection,
+  type ConnectionFlags,
+  connect,
+  findConnection,
+  isEdgeSpecified,
+  toFailure,
+} from './connection.ts';
 import { Failure } from './failure.ts';
 import type { Output } from './inspect.ts';
 
@@ -15,7 +22,13 @@ interface Common extends ConnectionFlags {
 }
 
 /** `false` means exit status 1. */
-type Action<Given> = (api: ApiClient, output: Output, given: Given, words: string[]) => Promise<unknown>;
+type Action<Given> = (
+  api: ApiClient,
+  output: Output,
+  given: Given,
+  words: string[],
+  connection: Connection,
+) => Promise<unknown>;
 /** Runs instead with `--offline`, or if no edge is named and none runs on this machine. */
 type OfflineAction = (output: Output, words: string[]) => Promise<unknown>;
 
@@ -47,7 +60,7 @@ export function command<Given = object>(
     const online = async () => {
       const connection = await findConnection(given, process.env);
       try {
-        return await action(await connect(connection, output.warn), output, given, cmd.args);
+        return await action(await connect(connection, output.warn), output, given, cmd.args, connection);
       } catch (error) {
         throw toFailure(error, connection);
       }

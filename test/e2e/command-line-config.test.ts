@@ -39,6 +39,17 @@ afterAll(async () => {
   await product.stop();
 });
 
+it.each([
+  [['explain'], '/about', () => `${product.url}/about`],
+  [['purge', 'http://shop.test/a'], '/p/1', () => `${product.url}/p/1`],
+  [['purge', '--dry-run', '--prefix'], '/p/', () => `${product.url}/p/`],
+  [['purge'], 'shop.test/a?b&c', () => "'http://shop.test/a?b&c'"],
+])('%j with %s shows the full URL to type', async (args, typed, full) => {
+  const { status, stdout, stderr } = await roundel(...args, typed, '--json');
+  expect([status, stderr]).toEqual([1, expect.stringContaining(full())]);
+  expect(JSON.parse(stdout).error).toMatchObject({ code: 'invalid', errors: [expect.anything()] });
+});
+
 describe('warnings', () => {
   const off = () => file(site([{ ...A, state: 'disabled' }]));
 
