@@ -1,9 +1,9 @@
 // `roundel init`: creates a project that tests and deploys Roundel with its configuration, or prints what an
 // existing Worker needs.
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { REGIONS, type Region } from '../core/config/schema/regions.ts';
-import { createProject } from './init/create-project.ts';
+import { addOrigins, createProject } from './init/create-project.ts';
 import { instructionsFor } from './init/existing-worker.ts';
 import { reportOf } from './init/report.ts';
 import { unsupportedNode } from './init/tools.ts';
@@ -14,7 +14,7 @@ import { wranglerFileIn } from './support/wrangler-file.ts';
 
 withOriginFlags(new Command('roundel init'))
   .description(
-    'Creates a project: a Worker with Roundel, its configuration, tests and wrangler.toml.\nIn a folder that has a Worker, it changes nothing and prints what to add.',
+    'Creates a project: a Worker with Roundel, its configuration, tests and wrangler.toml.\nIn a folder that has a Worker, it changes nothing and prints what to add.\nIn a project whose roundel.json is still the welcome page, --origin replaces that page.',
   )
   .argument('[folder]', 'created if it does not exist', '.')
   .addOption(
@@ -30,10 +30,14 @@ withOriginFlags(new Command('roundel init'))
         oldNode: unsupportedNode(process.versions.node, process.env.npm_config_user_agent),
       };
       const instructions = instructionsFor(folder, context);
-      if (instructions === null && wranglerFileIn(folder) !== null)
-        throw new Error(
-          `Cannot create a project in ${folder}: its Worker has all of Roundel's bindings already; name another folder: roundel init my-edge`,
-        );
+      if (instructions === null && wranglerFileIn(folder) !== null) {
+        if (!addOrigins(folder, context))
+          throw new Error(
+            `Cannot create a project in ${folder}: its Worker has all of Roundel's bindings already; name another folder: roundel init my-edge`,
+          );
+        process.stdout.write(`Added your origins to ${join(folder, 'roundel.json')}\n`);
+        return;
+      }
       process.stdout.write(instructions ?? reportOf(createProject(folder, context), callersFolder()));
     } catch (error) {
       console.error(`roundel: ${sentenceOf(error)}`);

@@ -28,6 +28,8 @@ export interface InitContext {
 
 export interface Project {
   readonly home: Region | undefined;
+  /** Whether roundel.json was written without backends. */
+  readonly lacksOrigins: boolean;
   readonly folder: string;
   readonly oldNode: string | null;
   readonly dependency: string;
@@ -97,7 +99,8 @@ export function createProject(folder: string, context: InitContext): Project {
     .sort();
   const scripted = ['esbuild', ...(oldNode ? ['node'] : []), 'workerd'];
   const lacksRoundel = specIn(known, 'roundel') === undefined;
-  const project = { folder, oldNode, home, dependency, ignored };
+  const lacksOrigins = !origins && created.includes('roundel.json');
+  const project = { folder, oldNode, home, lacksOrigins, dependency, ignored };
   if (Object.keys(known ?? {}).some((field) => !WRITTEN_BY_NPM.includes(field))) {
     const missing = {
       dependencies: lacksRoundel ? [`roundel@${dependency}`] : [],
@@ -118,6 +121,18 @@ export function createProject(folder: string, context: InitContext): Project {
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
   return { ...project, created: [...created, 'package.json'].sort(), kept: kept.sort(), missing: null };
+}
+
+/**
+ * Writes the origins into a roundel.json that is still as `init` wrote it without them, and returns whether it did. A
+ * region would have to go into wrangler.toml, so with one nothing is written.
+ */
+export function addOrigins(folder: string, context: InitContext): boolean {
+  const file = join(folder, 'roundel.json');
+  if (!context.origins || context.home || !existsSync(file)) return false;
+  if (readFileSync(file, 'utf8') !== configText({ ...context, origins: null })) return false;
+  writeFileSync(file, configText(context));
+  return true;
 }
 
 /** Appends what the file does not list, and returns that. `.dev.vars` and `.roundel/` hold admin tokens. */

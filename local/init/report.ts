@@ -15,7 +15,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
 
 /** @param from the folder in which the user types the commands */
 export function reportOf(
-  { folder, oldNode, home, dependency, created, kept, ignored, missing }: Project,
+  { folder, oldNode, home, lacksOrigins, dependency, created, kept, ignored, missing }: Project,
   from: string,
 ): string {
   const purposes: typeof PURPOSES = { ...PURPOSES, 'package.json': `depends on roundel: ${dependency}` };
@@ -39,6 +39,9 @@ export function reportOf(
       test,
       `${start}      # http://127.0.0.1:8787; ${missing ? 'npx wrangler dev' : 'npm run dev'} runs worker.ts instead`,
     ]),
+    lacksOrigins &&
+      'roundel.json has no backends yet. To add your servers, run this in the project, with one --origin each:',
+    lacksOrigins && indented(['npx roundel init --origin URL']),
     home
       ? `To deploy (needs the Workers Paid plan) with the data in ${home}, which cannot change later:`
       : 'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml to the region nearest to your\n' +

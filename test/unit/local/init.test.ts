@@ -1,6 +1,6 @@
 // `roundel init`: how the project depends on this package, what becomes of files that are there, Node versions, and
 // the files that the Deploy to Cloudflare button reads.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -136,6 +136,29 @@ describe('--origin and --home', () => {
   it('are not dropped in favor of an existing roundel.json', () => {
     const { folder } = installation({ 'roundel.json': '{}' });
     expect(() => createProject(folder, context)).toThrow('roundel.json');
+  });
+});
+
+describe('a project that was created without --origin', () => {
+  const init = (folder: string, ...flags: string[]) =>
+    spawnSync(process.execPath, [join(repository, 'local/init.ts'), folder, ...flags], { encoding: 'utf8' });
+
+  it('gets its backends from the command that init shows', () => {
+    const folder = join(root, 'later');
+    expect(init(folder).stdout).toContain('init --origin');
+    expect(init(folder, '--origin', 'https://a.example').status).toBe(0);
+    const atOnce = join(root, 'at-once');
+    expect(init(atOnce, '--origin', 'https://a.example').stdout).not.toContain('--origin');
+    expect(read(folder, 'roundel.json')).toBe(read(atOnce, 'roundel.json'));
+  });
+
+  it('keeps a roundel.json that was edited, and does not drop --home', () => {
+    const { folder } = createProject(join(root, 'edited'), { packageFolder: repository, oldNode: null });
+    expect(init(folder, '--origin', 'https://a.example', '--home', 'weur').status).toBe(1);
+    const edited = read(folder, 'roundel.json').replace('welcome', 'mine');
+    writeFileSync(join(folder, 'roundel.json'), edited);
+    expect(init(folder, '--origin', 'https://a.example').status).toBe(1);
+    expect(read(folder, 'roundel.json')).toBe(edited);
   });
 });
 
