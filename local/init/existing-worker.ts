@@ -27,6 +27,10 @@ export function instructionsFor(folder: string, context: InitContext): string | 
     ...(file.name.endsWith('.toml') ? tomlSteps(file, changes) : jsonSteps(file, changes)),
     ...notes(file, changes, context),
     ...configSteps(folder, context),
+    [
+      'Your Worker imports roundel.json, so it must be plain JSON, without comments or trailing commas.\n' +
+        'Check it before you deploy, with `npx roundel config check roundel.json --offline`.',
+    ],
     codeStep(file, exported),
     [
       'Set the admin token: for `wrangler dev` as ROUNDEL_ADMIN_TOKEN=… in .dev.vars, and on Cloudflare with:',

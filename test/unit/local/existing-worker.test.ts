@@ -103,3 +103,7 @@ it('mentions the bucket for large files unless the Worker has it, and does not b
   expect([output, read.r2_buckets.length]).toEqual([expect.stringContaining('ROUNDEL_SLICES'), 1]);
   expect(withBucket('ROUNDEL_SLICES').output).not.toContain('ROUNDEL_SLICES');
 });
+
+it('names the command that checks roundel.json, since this Worker has no build step that does', () => {
+  expect(instructionsFor(worker('wrangler.json', JSON_TEXT), CONTEXT)).toContain('config check roundel.json');
+});
