@@ -71,6 +71,7 @@ export function readTraffic(
     for (const source of absent) if (strategyKey(request, [source]) !== '') absent.delete(source);
     lines.push({ at, key: strategyKey(request, keySources), client: clientIp });
   }
+  if (count.all === 0) throw new InputError(`Cannot use ${name}: it has no requests`);
   if (lines.length === 0) {
     const why =
       count.hits > 0 ? 'the cache served them all' : '--host and --scheme stand in for what lines lack';

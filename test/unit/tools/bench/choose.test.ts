@@ -1,5 +1,6 @@
 // `bench choose`: its simulation against queueing theory, what it makes of a pool's settings, logs and measurements, and
 // its recommendation. test/e2e/bench-choose.test.ts runs the command, with `--url` and `--live`.
+import { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument, Pool } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
@@ -7,7 +8,7 @@ import { warnAboutBalancing } from '../../../../core/config/warnings/balancing-w
 import { buildModel, poolNameIn } from '../../../../tools/bench/choose/build-model.ts';
 import { candidatesFor } from '../../../../tools/bench/choose/candidates.ts';
 import { type Cell, cellOf, estimate } from '../../../../tools/bench/choose/cell.ts';
-import type { ChooseFlags } from '../../../../tools/bench/choose/choose-options.ts';
+import { addChooseOptions, type ChooseFlags } from '../../../../tools/bench/choose/choose-options.ts';
 import { livePool } from '../../../../tools/bench/choose/live-pool.ts';
 import { repeatsOf } from '../../../../tools/bench/choose/live-run.ts';
 import { readTraffic } from '../../../../tools/bench/choose/logged-traffic.ts';
@@ -314,6 +315,18 @@ describe('an access log', () => {
     expect(read(['{"url":"/a"}'])).toMatchObject({ rate: null, traffic: { keys: ['/a'], times: null } });
     expect(() => read(['{"url":"/a"}'], 'api')).toThrow(/reaches pool api/);
   });
+
+  it('is not blamed on its hosts if it is empty', () => {
+    for (const lines of [[], ['', '']]) expect(() => read(lines)).toThrow(/^Cannot use log: (?!.*--host)/);
+  });
+});
+
+it('names the one wrong value of a list by backend, and its range', () => {
+  const command = new Command().exitOverride().configureOutput({ writeErr() {} });
+  addChooseOptions(command);
+  expect(() => command.parse(['--service-ms', '50,big=slow,old=9'], { from: 'user' })).toThrow(
+    /'slow'.* 0\.1 .* 600000/,
+  );
 });
 
 describe('the recommendation', () => {
