@@ -40,7 +40,7 @@ export const timeoutsSchema = z.strictObject({
       'Idle timeout in milliseconds between two chunks of a request or response body. A whole body may ' +
         'take any time. A download whose client reads nothing is aborted after up to 16 times as long, ' +
         'since socket buffers hide slow progress. 0: response bodies that are not cached have no limit and ' +
-        '[cost less CPU](load-balancing.md#timeouts); all other transfers keep the default.',
+        '[cost less CPU](reference/load-balancing.md#timeouts); all other transfers keep the default.',
     ),
 });
 

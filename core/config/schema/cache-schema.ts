@@ -29,8 +29,9 @@ export const cacheSchema = z.strictObject({
     .default(false)
     .describe(
       'Cache a response only on the second request for its URL. Cheaper if crawlers request ' +
-        'many URLs that nobody else does; each URL costs one more origin request. Shards ' +
-        'remember first requests in memory, until they have been idle for ten seconds.',
+        'many URLs that nobody else does; each URL costs one more origin request. A shard remembers ' +
+        'first requests only in memory, and forgets them when it restarts or has been idle for ten ' +
+        'seconds. `Roundel-Warm: 1` in a request overrides this field.',
     ),
   heuristics: z
     .boolean()
@@ -57,7 +58,7 @@ export const cacheSchema = z.strictObject({
     .describe(
       "Minimum TTL in seconds, counted from the arrival of a response. Raises the origin's TTL, " +
         'including `max-age=0`, or a heuristic one. Does not apply to `no-cache`, errors, temporary ' +
-        'redirects or requests with `Authorization`, and never makes a private response cacheable.',
+        'redirects or requests with credentials, and never makes a private response cacheable.',
     ),
   maxTtlSeconds: seconds
     .optional()
