@@ -40,15 +40,8 @@ export const DEFAULTS = {
   load: 0.6,
 } as const;
 
-const within = (min: number, max: number, isInteger: boolean) => (text: string) => {
-  try {
-    return numberWithin(text, min, max, isInteger);
-  } catch {
-    // The shared message is worded for lists. Here the value stands alone, or is the wrong one among several.
-    const kind = isInteger ? 'an integer' : 'a number';
-    throw new InvalidArgumentError(`'${text}' is not ${kind} from ${min} to ${max}.`);
-  }
-};
+const within = (min: number, max: number, isInteger: boolean) => (text: string) =>
+  numberWithin(text, min, max, isInteger);
 
 const byBackend = (parse: (text: string) => number) => (text: string) =>
   new Map(

@@ -18,7 +18,8 @@ export function namedList<T extends { readonly name: string }>(what: string, all
 export function numberWithin(text: string, min: number, max: number, isInteger: boolean): number {
   const value = Number(text);
   if (text.trim() === '' || !(value >= min && value <= max) || (isInteger && !Number.isInteger(value))) {
-    throw new InvalidArgumentError(`It must be ${isInteger ? 'integers' : 'numbers'} from ${min} to ${max}.`);
+    const kind = isInteger ? 'an integer' : 'a number';
+    throw new InvalidArgumentError(`'${text}' is not ${kind} from ${min} to ${max}.`);
   }
   return value;
 }

@@ -471,10 +471,10 @@ describe('npm run bench -- live', { tags: 'slow' }, () => {
   it.each([
     [['--workload', 'calm'], "There is no workload 'calm'"],
     [['--strategy', 'best'], "There is no strategy 'best'"],
-    [['--connections', '0'], 'integers from 1 to 1000'],
-    [['--rate', '10,x'], 'integers from 1 to 100000'],
+    [['--connections', '0'], 'not an integer from 1 to 1000'],
+    [['--rate', '10,x'], 'not an integer from 1 to 100000'],
     [['--seconds', '0'], 'from 0.1 to 600'],
-    [['--rounds', '1.5'], 'integers from 1 to 1000'],
+    [['--rounds', '1.5'], 'not an integer from 1 to 1000'],
     [['--connections', 'none', '--rate', 'none'], 'nothing to measure'],
   ])('refuses %j with one line on stderr', (args, message) => {
     const { stdout, stderr, status } = bench(...args);

@@ -121,7 +121,7 @@ describe('npm run bench -- queues --refuse-from', () => {
     expect(status).not.toBe(0);
     expect(stdout).toBe('');
     expect(stderr).toContain('--refuse-from');
-    expect(stderr).toContain('integers from 1 to 10000');
+    expect(stderr).toContain('not an integer from 1 to 10000');
     expect(stderr.trim().split('\n')).toHaveLength(1);
   });
 });

@@ -232,7 +232,7 @@ describe('npm run bench -- queues', { tags: 'slow' }, () => {
     [['--workload', 'calm'], "There is no workload 'calm'"],
     [['--strategy', 'random,best'], "There is no strategy 'best'"],
     [['--load', '1.5'], 'from 0.01 to 0.99'],
-    [['--dispatchers', '0.5'], 'integers from 1 to 10000'],
+    [['--dispatchers', '0.5'], 'not an integer from 1 to 10000'],
   ])('refuses %j with one line on stderr', (args, message) => {
     const { stdout, stderr, status } = bench(...args);
     expect(status).not.toBe(0);
