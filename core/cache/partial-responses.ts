@@ -23,13 +23,24 @@ export function partOf(fields: Fields): ContentRange | null {
   return length === undefined || Number(length) === rangeBytes(part) ? part : null;
 }
 
+/**
+ * For a 200 that is made from a 206. nginx announces ranges only in a 200, and clients that miss the header do not
+ * resume or seek.
+ */
+export function withAcceptRanges(fields: Fields): Fields {
+  return fieldValue(fields, 'accept-ranges') === undefined ? [...fields, ['accept-ranges', 'bytes']] : fields;
+}
+
 /** Turns a 206 with every byte into the 200 that it could have been (RFC 9110 §15.3.7.3). O(fields). */
 export function promoteToFull<R extends { readonly status: number; readonly fields: Fields }>(
   response: R,
 ): R | { readonly status: 200; readonly fields: Fields } {
   const part = response.status === 206 ? partOf(response.fields) : null;
   if (part === null || rangeBytes(part) < part.completeBytes) return response;
-  return { status: 200, fields: response.fields.filter(([name]) => name !== 'content-range') };
+  return {
+    status: 200,
+    fields: withAcceptRanges(response.fields.filter(([name]) => name !== 'content-range')),
+  };
 }
 
 /** Returns why the response to a range request may not be stored, or null if the range does not prevent it. */

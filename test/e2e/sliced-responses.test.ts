@@ -152,6 +152,17 @@ describe('a large file', () => {
     await read(file, undefined, {}, { range: 'bytes=-7', 'if-range': '"0"' });
   });
 
+  it.each<[string, number, ...[number, number][]]>([
+    ['slices', SMALL, [0, 9]],
+    ['one range with every byte', 500, [0, 499]],
+    ['adjoining ranges', 500, [0, 199], [200, 499]],
+  ])('announces ranges in a 200 that is made of %s', async (_, length, ...ranges) => {
+    const file = origin.add(length, { 'accept-ranges': undefined });
+    for (const range of ranges) await fill(file, range);
+    const { status, headers } = await get(file);
+    expect([status, headers['accept-ranges'], asked(file)]).toEqual([200, 'bytes', []]);
+  });
+
   it('passes several ranges through', async () => {
     const file = origin.add(SMALL);
     await fill(file);

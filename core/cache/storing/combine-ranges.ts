@@ -4,7 +4,7 @@ import { strongMatch } from '../../http/caching/etag.ts';
 import { type ContentRange, contentRange, rangeBytes } from '../../http/caching/ranges.ts';
 import { varyNames } from '../../http/caching/vary.ts';
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
-import { adjoins, PART_FIELDS, partOf, storedRange } from '../partial-responses.ts';
+import { adjoins, PART_FIELDS, partOf, storedRange, withAcceptRanges } from '../partial-responses.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { updatedFields } from './revalidation.ts';
@@ -74,7 +74,8 @@ function isSameRepresentation(stored: StoredResponse, fields: Fields): boolean {
 function responseOf(union: ContentRange, fields: Fields): ReceivedResponse {
   const length = ['content-length', String(rangeBytes(union))] as const;
   const kept = fields.filter(([name]) => !PART_FIELDS.includes(name));
-  if (rangeBytes(union) === union.completeBytes) return { status: 200, fields: [...kept, length] };
+  if (rangeBytes(union) === union.completeBytes)
+    return { status: 200, fields: [...withAcceptRanges(kept), length] };
   const range = ['content-range', contentRange(union, union.completeBytes)] as const;
   return { status: 206, fields: [...kept, range, length] };
 }

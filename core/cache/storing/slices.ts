@@ -6,7 +6,7 @@ import { strongMatch } from '../../http/caching/etag.ts';
 import { type ByteRange, requestedRanges } from '../../http/caching/ranges.ts';
 import { type Fields, fieldValue } from '../../http/fields.ts';
 import { fallbackOf } from '../fallback.ts';
-import { PART_FIELDS, partOf } from '../partial-responses.ts';
+import { PART_FIELDS, partOf, withAcceptRanges } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import type { SlicedBody, StoredResponse } from '../stored-response.ts';
@@ -71,7 +71,7 @@ const FIELDS_OF_PART = [...PART_FIELDS, 'content-digest', 'content-md5'];
 export function asWhole(exchange: Exchange, wholeBytes: number): Exchange {
   const { request, response } = exchange;
   if (response.status !== 206) return exchange;
-  const fields = response.fields.filter(([name]) => !FIELDS_OF_PART.includes(name));
+  const fields = withAcceptRanges(response.fields.filter(([name]) => !FIELDS_OF_PART.includes(name)));
   return {
     ...exchange,
     request: { ...request, fields: withoutRange(request.fields) },
