@@ -103,7 +103,8 @@ function headerOf(
         fieldLines(request.fields, 'cookie').flatMap((line) => line.split(';')),
       );
     case 'authorization':
-      return 'authorization: …';
+      // An identity from `forwardAuth` has this reason too.
+      return fieldValue(request.fields, 'authorization') === undefined ? null : 'authorization: …';
     case 'credentials':
       return request.credentials.headers.map((name) => `${name}: …`).join(', ') || null;
     case 'vary':

@@ -16,9 +16,10 @@ export function rewriteText({ rewrite, rewrittenTo }: Explained): { what: string
     path === null ? 'an invalid path' : `${path} (${route === null ? 'no route' : `route ${route}`})`,
   );
   const when = onStatus.length === 0 ? '' : `, after status ${onStatus.join(' or ')}`;
+  const scope = when !== '' && rewrittenTo === undefined ? '; the rest describes the requested path' : '';
   return {
     what: rewrittenTo ?? (paths.join(', then ') || 'no other path'),
-    why: `by route ${route}${when}${keepStatus ? ', which is kept' : ''}`,
+    why: `by route ${route}${when}${keepStatus ? ', which is kept' : ''}${scope}`,
   };
 }
 

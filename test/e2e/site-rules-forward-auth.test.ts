@@ -51,7 +51,8 @@ function authenticate({ url, headers }: IncomingMessage, response: ServerRespons
   }
   if (url === '/verify?role=staff' && ROLES[user] !== 'staff') return response.writeHead(403).end();
   const role = ROLES[user] && { 'x-role': ROLES[user], authorization: `Bearer for-${user}` };
-  return response.writeHead(200, { 'x-who': user, ...role, 'set-cookie': `renewed=${user}` }).end('ok');
+  const who = url === '/verify?as=guest' ? 'guest' : user;
+  return response.writeHead(200, { 'x-who': who, ...role, 'set-cookie': `renewed=${user}` }).end('ok');
 }
 
 /** The origin waits for this before it responds. */
@@ -158,6 +159,8 @@ beforeAll(async () => {
           rewrite: { onStatus: [404], paths: ['/app/index'] },
         }),
         { id: 'members', match: { paths: ['/STAFF/*'] }, forwardAuth },
+        route('lobby', { forwardAuth: { ...forwardAuth, path: '/verify?as=guest' } }),
+        { id: 'hall', match: { paths: ['/LOBBY/*'] }, forwardAuth },
         { id: 'claimed', match: { headers: { 'X-Role': 'staff' } }, respond: { status: 418 } },
         { id: 'open', cache },
       ],
@@ -322,6 +325,11 @@ describe('a denial', () => {
     expect((await send('/STAFF/x', 'eve')).status).toBe(403);
   });
 
+  it("leaves the identity to the serving route's service if that of an equivalent URL admits too", async () => {
+    expect([await page('/lobby/x', 'ann'), await page('/LOBBY/x', 'ann')]).toEqual(['for guest', 'for ann']);
+    expect(questionsAbout('/LOBBY/x').map(({ url }) => url)).toContain('/verify?as=guest');
+  });
+
   it('applies to a WebSocket handshake', async () => {
     const open = (headers = {}) => new WebSocket(`${product.url.replace('http', 'ws')}/app/ws`, { headers });
     const [error] = await once(open(), 'error');
@@ -465,8 +473,12 @@ describe('the cache', () => {
   });
 
   it('says why it does not store a page', async () => {
-    const { headers } = await send(controlled('/app/why', 'max-age=600'), 'ann');
+    const path = controlled('/app/why', 'max-age=600');
+    const { headers } = await send(path, 'joe');
     expect(headers['cache-status']).toContain('detail=authorization');
+    const { notCached, rules } = await product.api.explain({ url: `http://site.test${path}` });
+    expect(notCached).toMatchObject({ scope: 'url', reasons: [{ reason: 'authorization', header: null }] });
+    expect(rules[0]?.reason).toContain('copied headers');
   });
 
   it('does not share a fetch of a page among users who wait for it', async () => {

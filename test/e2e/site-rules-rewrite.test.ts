@@ -328,6 +328,10 @@ describe('for the operator', () => {
     expect(listed).toMatchObject({ route: 'app', rewrite: { route: 'app', onStatus: [404], candidates } });
     expect(listed.rewrittenTo).toBeUndefined();
     expect(explanationText(listed)).toContain('/index.html');
+    expect([listed, followed].map((one) => explanationText(one).includes('requested path'))).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it('logs and traces a request once, under the route that answered', async () => {

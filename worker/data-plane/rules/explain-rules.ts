@@ -77,7 +77,9 @@ const EXPLAIN: Record<SiteRule, (input: RuleInput) => RuleResult | Promise<RuleR
   },
   'forward-auth': ({ route: { forwardAuth } }) => ({
     passes: true,
-    reason: `pool "${forwardAuth?.pool}" decides, which explain does not ask`,
+    reason:
+      `pool "${forwardAuth?.pool}" decides, which explain does not ask` +
+      (forwardAuth?.copyHeaders.length ? ', so the cache lookup lacks the copied headers' : ''),
   }),
   respond({ route: { respond } }) {
     const status = respond?.status ?? defaultStatus(respond?.headers ?? {});
