@@ -62,9 +62,12 @@ if (program) {
   const { versionOfPackage } = await import('./support/version-of-package.ts');
   console.log(versionOfPackage());
 } else {
+  const { nearestName } = await import('../core/config/hints/similar-names.ts');
+  const meant = nearestName(name, [...Object.keys(PROGRAMS), ...ADMIN_COMMANDS]);
+  const advice = meant === undefined ? ' (roundel --help lists them)' : `; did you mean ${meant}?`;
   const message = name.startsWith('-')
     ? `the command must come before ${JSON.stringify(name)} (roundel --help lists them)`
-    : `there is no command ${JSON.stringify(name)} (roundel --help lists them)`;
+    : `there is no command ${JSON.stringify(name)}${advice}`;
   console.error(`roundel: ${message}`);
   if (process.argv.includes('--json')) console.log(JSON.stringify({ error: { code: 'usage', message } }));
   process.exitCode = 1;

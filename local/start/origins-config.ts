@@ -77,6 +77,8 @@ const isAddress = (host: string): boolean => host.startsWith('[') || parseIp(hos
 
 function addOrigin(text: string, earlier: readonly string[] = []): string[] {
   const parsed = parseOriginUrl(withScheme(text.trim()));
+  if (!parsed.ok && /[,\s]/.test(text.trim()))
+    throw new InvalidArgumentError('It must be one server. Repeat --origin for each.');
   if (!parsed.ok) throw new InvalidArgumentError(`It ${parsed.message}. Example: http://localhost:3000`);
   const { scheme, host, port, basePath } = parsed.url;
   const hasOwnPort = port !== null && port !== (scheme === 'https' ? 443 : 80);

@@ -206,6 +206,7 @@ describe('the roundel command', LONG_TIMEOUT, () => {
       status: 1,
       output: 'roundel: there is no command "toString" (roundel --help lists them)\n',
     });
+    expect((await run(project, ROUNDEL, 'stauts')).output).toContain('did you mean status?');
   });
 
   it('checks a configuration, replays a log and compares strategies, without an edge', async () => {

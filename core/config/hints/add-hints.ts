@@ -14,6 +14,7 @@ import {
 } from './examples.ts';
 import { isAmong, LISTENER_WORDS } from './foreign-words.ts';
 import { intendedField } from './intended-field.ts';
+import { ownPoolAdvice } from './own-pool.ts';
 import {
   ANY,
   accepts,
@@ -57,10 +58,14 @@ export function addHints(
 ): FieldError[] {
   return errors.map((error, index) => {
     if (index >= HINTS_MAX) return error;
-    const hint = hintFor(error, document, conflicts);
-    const advice = hint === undefined ? knownFields(error, document) : textOf(hint, parsePath(error.path));
+    const advice = ownPoolAdvice(error, document) ?? adviceFromSchema(error, document, conflicts);
     return { ...error, message: error.message + advice };
   });
+}
+
+function adviceFromSchema(error: FieldError, document: unknown, conflicts: Conflicts): string {
+  const hint = hintFor(error, document, conflicts);
+  return hint === undefined ? knownFields(error, document) : textOf(hint, parsePath(error.path));
 }
 
 export function hintFor(error: FieldError, document: unknown, conflicts: Conflicts): Hint | undefined {

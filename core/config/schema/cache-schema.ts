@@ -14,7 +14,7 @@ export const cacheSchema = z.strictObject({
   maxObjectBytes: z
     .int()
     .min(1)
-    .max(26_214_400)
+    .max(26_214_400, 'must be at most 26214400; `maxSlicedBytes` caches larger bodies')
     .default(OBJECT_BYTES_DEFAULT)
     .describe('Maximum body size to cache, in bytes.'),
   maxSlicedBytes: z

@@ -58,6 +58,15 @@ it('expects the certificate of the virtual host at an address', () => {
   ]);
 });
 
+it('leaves the port of the virtual host out of the expected certificate', () => {
+  const [backend] = configOf('--origin https://10.0.0.1 --host-header www.example:8443').pools.web.backends;
+  expect(backend).toMatchObject({ hostHeader: 'www.example:8443', tlsServerName: 'www.example' });
+});
+
+it('says how to give several origins', () => {
+  expect(() => configOf('--origin localhost:3001,localhost:3002')).toThrow('Repeat --origin');
+});
+
 it('shares cached responses only between starts with the same origins and flags', () => {
   const routeOf = (line: string) => configOf(`--origin 1 ${line}`).routes[0].id;
   expect(routeOf('--origin 2')).toBe(configOf('--origin 2 --origin 1').routes[0].id);

@@ -219,6 +219,22 @@ it('a field that needs another setting is suggested without an example', () => {
   });
 });
 
+it.each([
+  { forwardAuth: { url: 'http://auth.test/verify' } },
+  { forwardAuth: 'http://auth.test/verify' },
+  { mirror: { target: 'https://copy.test' } },
+])("the URL in %j is sent to a new pool, and not to the application's", (route) => {
+  // A missing `path` has an example of its own.
+  const errors = errorsOf(site({}, route)).filter(({ path }) => !path.endsWith('.path'));
+  expect(errors).not.toEqual([]);
+  for (const { message } of errors) expect(message).toMatch(/new pool.*"pool": "(auth|shadow)"/);
+});
+
+it('an object size above the limit points to slices', () => {
+  const [error] = errorsOf(site({}, { cache: { maxObjectBytes: 60_000_000 } }));
+  expect(error?.message).toMatch(/26214400.*maxSlicedBytes/);
+});
+
 it('a name that resembles none gets the list of fields, and no guess', () => {
   const [error] = errorsOf(site({ queue: { zebra: 1 } }));
   expect(error?.message).toMatch(/^unknown field.*max, timeoutMs$/);
