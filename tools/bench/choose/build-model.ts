@@ -19,7 +19,7 @@ export type Source = 'given' | 'log' | 'measured' | 'assumed';
 
 export interface DescribedModel {
   readonly model: Model;
-  readonly sources: Record<'rate' | 'service' | 'concurrency' | 'isolates' | 'keys', Source>;
+  readonly sources: Record<'rate' | 'service' | 'serviceP99' | 'concurrency' | 'isolates' | 'keys', Source>;
   /** What the reader must know to trust the figures. */
   readonly notes: readonly string[];
 }
@@ -61,6 +61,7 @@ export function buildModel(
     sources: {
       rate: flags.rate ? 'given' : log?.rate ? 'log' : measured ? 'measured' : 'assumed',
       service: flags.serviceMs ? 'given' : measured ? 'measured' : 'assumed',
+      serviceP99: flags.serviceP99Ms ? 'given' : measured ? 'measured' : 'assumed',
       concurrency: flags.concurrency ? 'given' : 'assumed',
       isolates: flags.isolates ? 'given' : 'assumed',
       keys: log ? 'log' : 'assumed',

@@ -223,6 +223,13 @@ describe('the model', () => {
     expect(poolNameIn(two, 'api')).toBe('api');
   });
 
+  it('calls the p99 assumed if only the mean is given', () => {
+    const sourcesOf = (flags: ChooseFlags) =>
+      buildModel(withPool({ backends: backends(2) }), 'web', flags, null, null).sources;
+    expect(sourcesOf({ serviceMs: all(50) })).toMatchObject({ service: 'given', serviceP99: 'assumed' });
+    expect(sourcesOf({ serviceP99Ms: all(200) })).toMatchObject({ service: 'assumed', serviceP99: 'given' });
+  });
+
   const discovering = { discovery: { type: 'dns', name: 'app.invalid', port: 80 } };
 
   it('gives a pool with discovery its backends', () => {
