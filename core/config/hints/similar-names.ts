@@ -47,7 +47,10 @@ export function nameDistance(given: string, real: string): number {
 export function nearestName(given: string, known: readonly string[]): string | undefined {
   const distances = known.map((real) => nameDistance(given, real));
   const least = Math.min(...distances);
-  return Number.isFinite(least) ? known[distances.indexOf(least)] : undefined;
+  if (!Number.isFinite(least)) return undefined;
+  // A typo can look like a plural, and its singular may be as near to another name, so the spelling breaks a tie.
+  const typos = (real: string) => editDistance(lettersOf(given), lettersOf(real));
+  return known.filter((_, i) => distances[i] === least).sort((a, b) => typos(a) - typos(b))[0];
 }
 
 /** The number of letters added, dropped, replaced or swapped with the next. More than two count as three. */
