@@ -252,8 +252,7 @@ export class CacheClient {
     const staged = await toStaged(command);
     const id = reqId === '' ? this.#newRequestId() : reqId;
     const outcome = await this.#router.routed<WriteOutcome>(map, writeDeadlineMs(staged.chunks), (leg) => {
-      if (command.type === 'fill' && this.#caller.retries.region !== null)
-        this.#filledAt.set(key, this.#now());
+      if (command.type === 'fill') this.#filledAt.set(key, this.#now());
       return sendCommand(this.#caller, leg, key, id, staged, isStored);
     });
     if (outcome.type === 'failed') return writeFailure(outcome);

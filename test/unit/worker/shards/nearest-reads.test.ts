@@ -87,6 +87,17 @@ it('what an edge has just stored is read at the primary, until the backups have 
   expect(await read('page')).toEqual(['weur, relay']);
 });
 
+it('an edge without a region samples the backups too, but not with what it has just stored', async () => {
+  const { fill, read } = edgeIn(null);
+  const replicasOf = async (key: string) => {
+    const called = new Set<string>();
+    for (let i = 0; i < 200; i++) for (const name of await read(key)) called.add(name);
+    return [...called];
+  };
+  await fill('page');
+  expect([await replicasOf('page'), await replicasOf('other')]).toEqual([['enam'], ['enam', 'wnam', 'weur']]);
+});
+
 it('a near replica that is down costs a detour at first, and is then left out', async () => {
   const { world, read } = edgeIn('weur');
   world.down = 'weur';
