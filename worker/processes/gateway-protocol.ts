@@ -8,7 +8,17 @@ export interface ObjectCall {
   readonly name: string;
   readonly method: string;
   readonly given: readonly unknown[];
+  /** Epoch ms after which its caller has given up, so that it must not start. */
+  readonly deadlineAt: number;
 }
+
+/** Beside the platform's own options of a stub, which ignores this one. */
+export interface StubOptions {
+  /** How long from now the caller waits for the call to start. */
+  readonly deadlineMs?: number;
+}
+
+export const NOT_STARTED = 'The Durable Object process is too slow: the call has not started by its deadline';
 
 export type CallOutcome =
   | { readonly value: unknown }

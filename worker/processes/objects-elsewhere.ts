@@ -4,12 +4,20 @@
 // share. workerd creates these bindings by calling the exported functions below ("wrapped" bindings in its schema).
 import { configForProcess, type ProcessShare } from '../../core/config/process-share.ts';
 import type { SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
-import { type CallOutcome, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
+import { CallWindow } from './call-window.ts';
+import {
+  type CallOutcome,
+  NOT_STARTED,
+  OBJECT_FIELD,
+  type ObjectCall,
+  type ObjectsGateway,
+  type StubOptions,
+} from './gateway-protocol.ts';
 
 /** What the product uses of a namespace. */
 interface Namespace {
   idFromName(name: string): object;
-  get(id: object, options?: object): object;
+  get(id: object, options?: StubOptions): object;
 }
 
 interface FarBinding {
@@ -26,14 +34,18 @@ interface NearBinding {
 
 type Method = (...given: readonly unknown[]) => Promise<unknown>;
 
+/** The timeout of calls to the Directory. Few callers wait longer, and only for a call that is under way. */
+const DEADLINE_MS = 10_000;
+
 /** Creates a namespace whose objects are in another process. */
 export function far({ gateway, binding, part }: FarBinding): Namespace {
   const idFromName = (name: string) => ({ name });
-  const get = (id: object) => {
+  const get = (id: object, { deadlineMs = DEADLINE_MS }: StubOptions = {}) => {
     const { name } = id as ReturnType<typeof idFromName>;
     return stubOf((method) => {
       if (method === 'fetch') return fetchOf(gateway, binding, name);
-      const call: Method = (...given) => callBatched(gateway, { binding, name, method, given });
+      const call: Method = (...given) =>
+        callBatched(gateway, { binding, name, method, given, deadlineAt: Date.now() + deadlineMs });
       return part ? withProcessConfig(part, method, call) : call;
     });
   };
@@ -87,6 +99,7 @@ interface PendingCall {
 
 /** The calls made since the current batch was opened. It is sent in the next microtask. */
 let batch: PendingCall[] | null = null;
+const callWindow = new CallWindow();
 
 /**
  * Calls that a request makes synchronously, one after another, are batched: a call to another process costs several
@@ -112,8 +125,17 @@ async function callBatched(gateway: ObjectsGateway, call: ObjectCall): Promise<u
 }
 
 async function sendBatch(gateway: ObjectsGateway, all: readonly PendingCall[]): Promise<void> {
+  const fail = (message: string) => {
+    // Calls that are already settled keep their outcome.
+    for (const { settle } of all) settle({ error: { message, overloaded: false } });
+  };
+  const calls = all.map(({ call }) => call);
   try {
-    let replies = await gateway.call(all.map(({ call }) => call));
+    for (const since = Date.now(); !callWindow.hasRoom; ) {
+      await callWindow.wait(since, () => gateway.call([]));
+      if (calls.every(({ deadlineAt }) => Date.now() > deadlineAt)) return fail(NOT_STARTED);
+    }
+    let replies = await callWindow.track(calls, gateway.call(calls));
     for (;;) {
       for (const [number, outcome] of replies.answered) all[number]?.settle(outcome);
       const { more } = replies;
@@ -121,8 +143,6 @@ async function sendBatch(gateway: ObjectsGateway, all: readonly PendingCall[]): 
       replies = await more().finally(() => more[Symbol.dispose]?.());
     }
   } catch (error) {
-    const message = `The Durable Object process is unreachable: ${String(error)}`;
-    // Calls that are already settled keep their outcome.
-    for (const { settle } of all) settle({ error: { message, overloaded: false } });
+    fail(`The Durable Object process is unreachable: ${String(error)}`);
   }
 }

@@ -2,7 +2,13 @@
 // the objects, which calls them on behalf of the other processes. It checks no token: only the permissions of its
 // socket's folder keep other users out.
 import { WorkerEntrypoint } from 'cloudflare:workers';
-import { type CallReplies, OBJECT_FIELD, type ObjectCall, type ObjectsGateway } from './gateway-protocol.ts';
+import {
+  type CallReplies,
+  NOT_STARTED,
+  OBJECT_FIELD,
+  type ObjectCall,
+  type ObjectsGateway,
+} from './gateway-protocol.ts';
 import { RunningCalls } from './running-calls.ts';
 
 type Methods = Readonly<Record<string, (...given: readonly unknown[]) => Promise<unknown>>>;
@@ -24,7 +30,8 @@ export default class Gateway
     return this.#stubOf(binding, name).fetch(forwarded);
   }
 
-  async #callOne({ binding, name, method, given }: ObjectCall): Promise<unknown> {
+  async #callOne({ binding, name, method, given, deadlineAt }: ObjectCall): Promise<unknown> {
+    if (Date.now() > deadlineAt) throw new Error(NOT_STARTED);
     const stub = this.#stubOf(binding, name) as unknown as Methods;
     return withoutDispose(await stub[method]?.(...given));
   }

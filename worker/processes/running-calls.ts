@@ -18,7 +18,7 @@ export class RunningCalls {
 
   /** Waits for the first reply, and then briefly for the others. */
   async nextReplies(): Promise<CallReplies> {
-    await this.#until(() => this.#settled.length > 0);
+    await this.#until(() => this.#settled.length > 0 || this.#open === 0);
     if (this.#open > 0)
       await within(
         this.#until(() => this.#open === 0),

@@ -86,6 +86,14 @@ interface ReplicaConnection {
   readonly edgeHeader: EdgeHeader;
 }
 
+/** `deadlineAt`: when the operation gives up on a shard that stays silent. */
+type TimedCall = GroupCall & { readonly deadlineAt: number };
+type TimedTry<A> = (
+  call: TimedCall,
+  timeout: AdaptiveTimeout,
+  onLate: (reply: A | FailedTry) => void,
+) => Promise<A | FailedTry>;
+
 export type FromGroup<O> = O & { readonly groupId: string; readonly view: number };
 
 export interface BatchedCallOptions<A> extends Omit<CallOptions<A>, 'isTypical' | 'isAside'> {
@@ -99,6 +107,8 @@ export const READ_DEADLINE_MS = 5_000;
 const NO_HINTS: ReplicaHints = { suspects: null, relay: false };
 /** More names than a shard map has. */
 const IDS_MAX = 4_096;
+/** For an attempt that a slow shard has earned beyond the operation's deadline. */
+const LATE_START_MS = 500;
 const ONE_CALL: ReplicaWork = { objectCalls: 1, rowsWritten: 0 };
 
 export class ShardCaller {
@@ -185,7 +195,7 @@ export class ShardCaller {
     deadlineMs: number,
     attempt: ReplicaCall<A>,
   ): Promise<A> {
-    const { stub, to, edgeHeader } = this.#connect(group, replica);
+    const { stub, to, edgeHeader } = this.#connect(group, replica, deadlineMs);
     const reply = await within(attempt(stub, to, edgeHeader), deadlineMs);
     if (reply === null) throw new Error(`replica ${replica} did not respond within ${deadlineMs} ms`);
     return reply;
@@ -213,7 +223,7 @@ export class ShardCaller {
     group: ShardGroup,
     deadlineMs: number,
     options: CallOptions<A>,
-    tryCall: TryCall<A>,
+    tryCall: TimedTry<A>,
   ): Promise<CallOutcome<A>> {
     const { lane = 'other', probe, anyReplica = false } = options;
     // If the majority is lost, key-value reads look for a surviving replica. A cache lookup falls back to the origin
@@ -222,10 +232,17 @@ export class ShardCaller {
     return this.#gates.pass(group, {
       lane,
       deadlineMs,
-      run: (permit) => this.retries.run(permit, group, deadlineMs, options, tryCall, seeksSurvivor),
+      run: (permit) =>
+        this.retries.run(permit, group, deadlineMs, options, this.#timed(deadlineMs, tryCall), seeksSurvivor),
       bodyOf: ({ reply }) => reply.body,
       probe: probe && ((permit) => this.#probe(permit, group, probe, anyReplica)),
     });
+  }
+
+  /** Under load, the gate lets an operation with a shorter deadline wait for `SILENCE_MAX_MS`. */
+  #timed<A>(deadlineMs: number, tryCall: TimedTry<A>): TryCall<A> {
+    const deadlineAt = this.#deps.now() + Math.max(deadlineMs, SILENCE_MAX_MS);
+    return (call, timeout, onLate) => tryCall({ ...call, deadlineAt }, timeout, onLate);
   }
 
   /** An unresponsive replica gets one call, which ends with the probe. */
@@ -241,21 +258,28 @@ export class ShardCaller {
       group,
       SILENCE_MAX_MS,
       options,
-      (call, timeout, onLate) => this.#tryAlone(group, call, timeout, attempt, onLate),
+      this.#timed<AnyReply>(SILENCE_MAX_MS, (call, timeout, onLate) =>
+        this.#tryAlone(group, call, timeout, attempt, onLate),
+      ),
       anyReplica,
     );
   }
 
   async #tryAlone<A extends AnyReply>(
     group: ShardGroup,
-    call: GroupCall,
+    call: TimedCall,
     timeout: AdaptiveTimeout,
     attempt: ReplicaCall<A>,
     onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
     const sentAt = this.#deps.now();
     try {
-      const { stub, to, edgeHeader } = this.#connect(group, call.target, hintsOf(call));
+      const { stub, to, edgeHeader } = this.#connect(
+        group,
+        call.target,
+        call.deadlineAt - sentAt,
+        hintsOf(call),
+      );
       const running = attempt(stub, to, edgeHeader);
       const reply = await waitWithAdaptiveTimeout(running, timeout, this.#deps.now);
       if (reply === null) {
@@ -277,7 +301,7 @@ export class ShardCaller {
 
   async #tryBatched(
     group: ShardGroup,
-    call: GroupCall,
+    call: TimedCall,
     timeout: AdaptiveTimeout,
     op: BatchableOp,
     onLate: (outcome: FromGroup<BatchableOutcome>) => void,
@@ -286,8 +310,8 @@ export class ShardCaller {
     const batchKey = `${group.groupId} ${call.target} ${hints.suspects ?? ''} ${hints.relay}`;
     const destination = { kind: kindOf(op, batchKey), batchKey };
     const sendBatch = async (ops: readonly BatchableOp[]): Promise<FromGroup<BatchableOutcome>[]> => {
-      const { stub, to, edgeHeader } = this.#connect(group, call.target, hints);
       const sentAt = this.#deps.now();
+      const { stub, to, edgeHeader } = this.#connect(group, call.target, call.deadlineAt - sentAt, hints);
       const { reply, outcomes } = await callWithBatch(stub, to, edgeHeader, ops);
       this.#observeReply(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;
@@ -302,7 +326,12 @@ export class ShardCaller {
   }
 
   /** Makes a stub, and counts one call. */
-  #connect(group: ShardGroup, replica: number, { suspects, relay } = NO_HINTS): ReplicaConnection {
+  #connect(
+    group: ShardGroup,
+    replica: number,
+    leftMs: number,
+    { suspects, relay } = NO_HINTS,
+  ): ReplicaConnection {
     const found = group.members[replica];
     if (found === undefined) throw new Error(`shard ${group.shard} has no replica ${replica}`);
     const { name, region } = found;
@@ -312,6 +341,8 @@ export class ShardCaller {
     return {
       stub: namespace.get(this.#idOf(name), {
         locationHint: region,
+        // For worker/processes/objects-elsewhere.ts. The platform ignores it.
+        deadlineMs: Math.max(leftMs, LATE_START_MS),
         ...NO_RUNTIME_RETRIES,
       }) as ShardReplicaRpc,
       to: { shard: group.shard, member: replica, name, newestPurge: group.newestPurge },

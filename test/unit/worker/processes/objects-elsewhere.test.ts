@@ -2,7 +2,12 @@
 // independently.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
-import type { CallReplies, ObjectCall } from '../../../../worker/processes/gateway-protocol.ts';
+import { WINDOW_BYTES, WINDOW_CALLS } from '../../../../worker/processes/call-window.ts';
+import {
+  type CallReplies,
+  NOT_STARTED,
+  type ObjectCall,
+} from '../../../../worker/processes/gateway-protocol.ts';
 import { far, near } from '../../../../worker/processes/objects-elsewhere.ts';
 import { RunningCalls } from '../../../../worker/processes/running-calls.ts';
 
@@ -86,6 +91,39 @@ it('fail all at once when their process is gone', async () => {
   for (const one of settled) {
     expect(one).toMatchObject({ reason: { message: expect.stringMatching(/is unreachable.*gone/) } });
   }
+});
+
+it.for([
+  ['bytes', 4, new Uint8Array(WINDOW_BYTES / 4)],
+  ['calls', WINDOW_CALLS, 'small'],
+] as const)('get a limited number of %s while their process reads none', async ([, fitting, value]) => {
+  const received: ObjectCall[] = [];
+  let isReading = false;
+  const call = (calls: readonly ObjectCall[]): Promise<CallReplies> => {
+    received.push(...calls);
+    // As for a request that has ended, the replies to the earlier calls never come.
+    return isReading ? new RunningCalls(calls.map(async () => 'done')).nextReplies() : new Promise(() => {});
+  };
+  const namespace = far({ gateway: { call, fetch: noFetch }, binding: 'SHARD_REPLICA' });
+  const write = (deadlineMs: number) =>
+    (namespace.get(namespace.idFromName('a'), { deadlineMs }) as Stub)
+      .write?.({ chunks: [value] })
+      .catch(({ message }) => message);
+  const startedAt = Date.now();
+  for (let i = 0; i < fitting; i++) {
+    void write(1_000);
+    await Promise.resolve();
+  }
+  const abandoned = write(1_000);
+  await vi.advanceTimersByTimeAsync(1);
+  const patient = write(10_000);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(await abandoned).toBe(NOT_STARTED);
+  expect(received.map(({ deadlineAt }) => deadlineAt - startedAt)).toEqual(Array(fitting).fill(1_000));
+  isReading = true;
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(await patient).toBe('done');
+  expect(received).toHaveLength(fitting + 1);
 });
 
 it('are reached by their own fetch, which names the target object', async () => {
