@@ -1,7 +1,7 @@
 // Dispatches each HTTP request of the Worker: to the control plane (admin API and dashboard), to the handlers of the
 // PURGE and BAN methods, or to the data plane (cache and load balancer).
 
-import { withDrainProbes } from '../runtime/drain.ts';
+import { endingWithDrain } from '../runtime/drain.ts';
 import { withLingeringClose } from '../runtime/linger.ts';
 import { handleRequest } from './data-plane/handle-request.ts';
 import { isValidHost } from './data-plane/request/accept-target.ts';
@@ -21,7 +21,7 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
   const response = handleRequest(request, edge, context);
   // Only a process under the supervisor is drained, and a synchronous response is a memory hit, which never streams.
   if (!(response instanceof Promise && edge.env.ROUNDEL_HEARTBEAT_KEY)) return response;
-  return response.then((resolved) => withDrainProbes(resolved, request));
+  return response.then((resolved) => endingWithDrain(resolved, request));
 }
 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {

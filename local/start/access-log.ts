@@ -9,13 +9,21 @@ import { StartError, sentenceOf } from '../support/start-error.ts';
 
 export type AccessLog = Pick<LogFile, 'write' | 'reopen' | 'close'>;
 
-const STDOUT: AccessLog = {
-  write(line) {
-    if (process.stdout.writableLength < BUFFER_MAX) process.stdout.write(`${line}\n`);
-  },
-  reopen: async () => {},
-  close: () => new Promise((resolve) => process.stdout.write('', () => resolve())),
-};
+function logToStdout({ notify }: LogFileListener): AccessLog {
+  let dropped = 0;
+  process.stdout.on('drain', () => {
+    if (dropped > 0) notify(`the access log has resumed; ${dropped} lines were dropped`);
+    dropped = 0;
+  });
+  return {
+    write(line) {
+      if (process.stdout.writableLength < BUFFER_MAX) process.stdout.write(`${line}\n`);
+      else dropped++;
+    },
+    reopen: async () => {},
+    close: () => new Promise((resolve) => process.stdout.write('', () => resolve())),
+  };
+}
 
 /** `target`: "-" for stdout, or a file relative to `folder`. Throws a StartError for one that cannot be written. */
 export async function openAccessLog(
@@ -23,7 +31,7 @@ export async function openAccessLog(
   folder: string,
   listener: LogFileListener,
 ): Promise<AccessLog> {
-  if (target === '-') return STDOUT;
+  if (target === '-') return logToStdout(listener);
   const path = resolve(folder, target);
   try {
     return await LogFile.open(path, listener);

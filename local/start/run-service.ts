@@ -45,6 +45,7 @@ import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
 import { cacheAdvice, tryOrigins } from './try-origins.ts';
 import { welcome } from './welcome.ts';
+import { withRetries } from './with-retries.ts';
 
 const log = (line: string) => console.error(line);
 const notify = (line: string) => log(`roundel: ${line}`);
@@ -155,7 +156,7 @@ async function start(options: StartOptions): Promise<void> {
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
   const processes = await processesToRun(options.processes, notify);
   dropMarkerIfStateMayBeEmpty(state);
-  const uploads = uploadsAtStart(config, state, notify);
+  const { before, after } = uploadsAtStart(config, state, notify);
   const serving: ServeOptions = {
     state,
     host: options.host,
@@ -182,12 +183,12 @@ async function start(options: StartOptions): Promise<void> {
   const mayLimit = options.processes === null && processes > 1;
   // The file is usually what the edge serves, so that the processes need not be started a second time.
   const expectsLimit = mayLimit && given !== null && setsConcurrencyLimit(JSON.parse(given.text));
-  let edge = await serve(expectsLimit, uploads.before);
-  const isOutdated = await uploads.after?.(edge.control).catch(async (error: unknown) => {
+  let edge = await serve(expectsLimit, before && ((control) => before(withRetries(control))));
+  const isOutdated = await after?.(withRetries(edge.control)).catch(async (error: unknown) => {
     await edge.workerd.stop();
     throw error;
   });
-  const isLimited = mayLimit && (await hasConcurrencyLimit(edge));
+  const isLimited = mayLimit && (await hasConcurrencyLimit({ control: withRetries(edge.control) }));
   if (isLimited) {
     notify(
       'running one process: the configuration sets a concurrency limit ' +

@@ -1,5 +1,6 @@
 // The HTTP client by which the self-hosted supervisor calls the Worker's admin API on this machine. Unlike `fetch`, it
 // can set any Host header and use a Unix socket.
+import { availableParallelism, loadavg } from 'node:os';
 import { ApiClient, type Reply } from '../../worker/api/client.ts';
 import { request } from '../support/http.ts';
 
@@ -24,6 +25,14 @@ export interface EdgeResponse {
   readonly body: string;
 }
 
+const START_TIMEOUT_MS = 30_000;
+const START_TIMEOUT_MS_MAX = 600_000;
+
+/** How long a step of a start may take. It grows with the load of the machine. */
+export function startTimeoutMs(loadPerCore = (loadavg()[0] ?? 0) / availableParallelism()): number {
+  return Math.round(Math.min(START_TIMEOUT_MS * Math.max(1, loadPerCore), START_TIMEOUT_MS_MAX));
+}
+
 export function callEdge(call: EdgeCall): Promise<EdgeResponse> {
   const { host, port, socketPath, path, method = 'GET', headers = {}, body = '', timeoutMs = 10_000 } = call;
   const length: Record<string, string> =
@@ -38,14 +47,16 @@ export function callEdge(call: EdgeCall): Promise<EdgeResponse> {
       agent: false,
       signal,
     });
-    sent.on('error', reject);
+    const fail = (error: Error) =>
+      reject(signal.aborted ? new Error(`no response within ${timeoutMs / 1_000} s`) : error);
+    sent.on('error', fail);
     sent.on('response', (response) => {
       let text = '';
       response.setEncoding('utf8');
       response.on('data', (data) => {
         text += data;
       });
-      response.on('error', reject);
+      response.on('error', fail);
       response.on('end', () => resolve({ status: response.statusCode ?? 0, body: text }));
     });
     sent.end(body);

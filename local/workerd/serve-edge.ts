@@ -2,15 +2,23 @@
 // the end-to-end tests share it.
 import type { RequestOptions } from 'node:http';
 import { NO_MAP } from '../../core/directory/refusals.ts';
-import { sleep } from '../../runtime/waiting.ts';
+import { sleep, within } from '../../runtime/waiting.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { sourceFrames } from '../bundle/stack-traces.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { bracketed, type Control, callEdge, type EdgeResponse, reachable } from './call-edge.ts';
+import {
+  bracketed,
+  type Control,
+  callEdge,
+  type EdgeResponse,
+  reachable,
+  startTimeoutMs,
+} from './call-edge.ts';
 import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
+import { startLogService } from './log-service.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import { startSliceKeeper } from './slice-keeper.ts';
 import type { StateFolder } from './state-folder.ts';
@@ -74,7 +82,6 @@ export interface ServedProcess {
   startAgain(): Promise<RunningWorkerd>;
 }
 
-const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 25;
 /** A start that has met a damaged file and is not ready after this long is given up for a check of the files. */
 const SUSPECT_TIMEOUT_MS = 2_000;
@@ -157,6 +164,11 @@ async function startProcesses(
     onReady = resolve;
   });
   const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => (await ready)(path, call));
+  const log = await startLogService(onLine);
+  const closeServices = () => {
+    slices.close();
+    log.close();
+  };
   const processes = await EdgeProcesses.create({
     roles,
     state,
@@ -170,6 +182,7 @@ async function startProcesses(
       preventEviction: options.preventEviction,
       objectsFolder: state.objectsFolder,
       slices,
+      log,
       variables: Object.keys(variables),
       network: options.network,
       backupsSocket: options.backupsSocket,
@@ -207,7 +220,9 @@ async function startProcesses(
     try {
       await Promise.all(
         addresses.map((address) =>
-          untilReady(running, state, ignoresSuspects ? null : files, () => control('/ready', address)),
+          untilReady(running, state, ignoresSuspects ? null : files, () =>
+            control('/ready', { ...address, timeoutMs: startTimeoutMs() }),
+          ),
         ),
       );
     } catch (error) {
@@ -227,8 +242,8 @@ async function startProcesses(
       prefix,
       workerd: {
         pid: first.pid,
-        stop: () => processes.stop().finally(slices.close),
-        kill9: () => processes.kill9().finally(slices.close),
+        stop: () => processes.stop().finally(closeServices),
+        kill9: () => processes.kill9().finally(closeServices),
       },
       processes: [first, ...others].map((running, number) => ({
         first: running,
@@ -245,7 +260,7 @@ async function startProcesses(
     };
   } catch (error) {
     await processes.kill9();
-    slices.close();
+    closeServices();
     throw error;
   }
 }
@@ -256,7 +271,7 @@ async function untilReady(
   files: DamagedFiles | null,
   checkReady: () => Promise<EdgeResponse>,
 ): Promise<void> {
-  const deadlineAt = performance.now() + READY_TIMEOUT_MS;
+  const startedAt = performance.now();
   const ended = workerd.exited.then((why) => {
     throw new StartError(`workerd exited during startup: ${why}`);
   });
@@ -264,11 +279,19 @@ async function untilReady(
   ended.catch(() => {});
   let last = 'no response';
   let suspectedAt = Number.POSITIVE_INFINITY;
-  while (performance.now() < deadlineAt) {
-    const response = await Promise.race([checkReady().catch(sentenceOf), ended]);
-    if (typeof response !== 'string' && response.status === 200) return;
-    last =
-      typeof response === 'string' ? response : `${response.status} ${response.body}`.replaceAll(/\s+/g, ' ');
+  let probe: Promise<EdgeResponse | string> | null = null;
+  while (performance.now() - startedAt < startTimeoutMs()) {
+    probe ??= checkReady().catch(sentenceOf);
+    // A process that waits for its objects holds the probe, as it does every request.
+    const response = await within(Promise.race([probe, ended]), SUSPECT_TIMEOUT_MS / 4);
+    if (response !== null) {
+      if (typeof response !== 'string' && response.status === 200) return;
+      last =
+        typeof response === 'string'
+          ? response
+          : `${response.status} ${response.body}`.replaceAll(/\s+/g, ' ');
+      probe = null;
+    }
     if (last.includes(NO_MAP)) {
       throw new StartError(
         `Cannot start: ${NO_MAP}, which a new shard map would hide. Restore ${state.objectsFolder} from a backup, ` +
@@ -280,5 +303,6 @@ async function untilReady(
       throw new StartError('SQLite reports a damaged file');
     await Promise.race([sleep(READY_POLL_MS), ended]);
   }
-  throw new StartError(`The edge is not ready after ${READY_TIMEOUT_MS / 1_000} s: ${last.slice(0, 300)}`);
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  throw new StartError(`The edge is not ready after ${seconds} s: ${last.slice(0, 300)}`);
 }

@@ -7,6 +7,7 @@ import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';
 import { repository } from '../support/repository.ts';
 import { text } from './capnp-text.ts';
+import type { LogService } from './log-service.ts';
 import {
   extensionOf,
   gatewayService,
@@ -42,6 +43,8 @@ export interface WorkerdConfigInput {
   readonly backupsSocket?: string | undefined;
   /** HOST:PORT of local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
   readonly diskAddress?: string | undefined;
+  /** Without it, the access log goes to the console. */
+  readonly log?: Pick<LogService, 'address' | 'key'>;
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
   /** For one of several processes. */
@@ -89,9 +92,12 @@ const SLICE_BINDINGS = [
   '(name = "ROUNDEL_SLICE_KEEPER", service = "slice-keeper")',
 ];
 
-const sliceServices = ({ folder, address, key }: NonNullable<WorkerdConfigInput['slices']>) => [
+const keyedService = (name: string, { address, key }: Pick<LogService, 'address' | 'key'>) =>
+  `(name = ${text(name)}, external = (address = ${text(address)}, http = (injectRequestHeaders = [(name = "Authorization", value = ${text(key)})])))`;
+
+const sliceServices = ({ folder, ...keeper }: NonNullable<WorkerdConfigInput['slices']>) => [
   `(name = "slices", disk = (path = ${text(folder)}, writable = true))`,
-  `(name = "slice-keeper", external = (address = ${text(address)}, http = (injectRequestHeaders = [(name = "Authorization", value = ${text(key)})])))`,
+  keyedService('slice-keeper', keeper),
 ];
 
 /** Cap'n Proto text. The unique keys must never change: storage is found by them. */
@@ -102,6 +108,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     multiProcess,
     backupsSocket,
     diskAddress,
+    log,
     slices,
     connections,
     network = (): EdgeNetwork => ({}),
@@ -133,6 +140,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
+    ...(isPlain(edge) && log ? ['(name = "ROUNDEL_LOG", service = "log")'] : []),
     ...(slices ? SLICE_BINDINGS : []),
     ...(network(edge).bindings ?? []),
     ...(multiProcess && multiProcess.otherSockets.length > 0 ? [othersBinding(multiProcess)] : []),
@@ -189,6 +197,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
     ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
+    ...(log ? [keyedService('log', log)] : []),
     ...(slices ? sliceServices(slices) : []),
     ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];

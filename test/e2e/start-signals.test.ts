@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { onlyIf } from '../support/only-if.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
-import { isRefused, openConnection, startService } from '../support/service.ts';
+import { isRefused, openConnection, openWebSocket, RESTART_FRAME, startService } from '../support/service.ts';
 import { runStart } from '../support/start-command.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -69,7 +69,7 @@ describe('a stop', () => {
     },
   );
 
-  it('does not wait for quiet event streams whose clients have left, and finishes the others', {
+  it('does not wait for quiet event streams whose clients have left, and finishes that of a POST', {
     tags: 'slow',
   }, async (test) => {
     const { command, port, call, held } = await startService(test);
@@ -84,7 +84,7 @@ describe('a stop', () => {
     };
     const before = await open('before', 'data: 1\n\n');
     const during = await open('during', ': ping\n');
-    const body = call('/held/stays');
+    const body = call('/held/stays', 'POST');
     const stays = await waitUntil(() => held.shift());
     stays.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('data: o');
     before.socket.destroy();
@@ -126,6 +126,34 @@ describe('a stop', () => {
     stays.end('ne');
     expect(await response).toEqual({ status: 200, body: 'done' });
     expect(await command.ended).toBe(0);
+  });
+
+  it('ends event streams, and WebSockets with a close frame between two frames', async (test) => {
+    const { command, port, call, held, upgraded } = await startService(test);
+    const streams: Promise<{ body: string }>[] = [];
+    for (const encoding of [{}, { 'Content-Encoding': 'x-unknown' }]) {
+      streams.push(call(`/held/${streams.length}`));
+      const response = await waitUntil(() => held.shift());
+      response
+        .writeHead(200, { ...encoding, 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' })
+        .write('data: 1\n\n');
+    }
+    const idle = await openWebSocket(port);
+    const busy = await openWebSocket(port);
+    // A whole frame, and the first bytes of one with 300 bytes.
+    upgraded[1]?.write(Buffer.from('\x81\x01a\x81\x7e\x01', 'latin1'));
+    await waitUntil(() => busy.frames().startsWith('\x81\x01a'));
+
+    command.child.kill('SIGTERM');
+    await waitUntil(() => idle.frames() === RESTART_FRAME);
+    upgraded[1]?.write(Buffer.from(`\x2c${'b'.repeat(300)}\x81\x01c`, 'latin1'));
+    // Neither client responds to the close frame.
+    expect(await command.ended).toBe(0);
+    expect(busy.frames()).toBe(`\x81\x01a\x81\x7e\x01\x2c${'b'.repeat(300)}${RESTART_FRAME}`);
+    const [plain, encoded] = await Promise.all(streams);
+    expect(plain?.body).toMatch(/^data: 1\n\n(:\n\n)+$/);
+    expect(encoded?.body).toBe('data: 1\n\n');
+    expect(command.stderr()).not.toMatch(/exception|error/i);
   });
 
   it('lets an open Redis transaction finish', async (test) => {

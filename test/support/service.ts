@@ -1,8 +1,9 @@
 // The start command in front of an origin whose responses the test releases, for tests of signals and host faults.
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
+import { type AddressInfo, connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
@@ -10,8 +11,12 @@ import { callEdge, clientOf } from '../../local/workerd/call-edge.ts';
 import { commandOf, parentOf } from '../../local/workerd/process-table.ts';
 import { processesOfGroup } from './processes-of-group.ts';
 import { type RunInput, runStart } from './start-command.ts';
+import { waitUntil } from './wait-until.ts';
 
 const HOST = '127.0.0.1';
+const UPGRADE = 'Upgrade: websocket\r\nConnection: Upgrade\r\n';
+/** A close frame with the code 1012. */
+export const RESTART_FRAME = '\x88\x02\x03\xf4';
 
 /** `/version` returns `version`; everything else goes through the cache to the origin. */
 const configOf = (originPort: number, version: string) => ({
@@ -31,6 +36,13 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     if (request.url?.startsWith('/held')) held.push(response);
     else response.end('origin');
   }).listen(0, HOST);
+  const upgraded: Socket[] = [];
+  origin.on('upgrade', ({ headers }, socket: Socket) => {
+    const key = `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
+    const accept = createHash('sha1').update(key).digest('base64');
+    upgraded.push(socket.on('error', () => {}));
+    socket.write(`HTTP/1.1 101 OK\r\n${UPGRADE}Sec-WebSocket-Accept: ${accept}\r\n\r\n`);
+  });
   await once(origin, 'listening');
   const configFile = join(folder, 'config.json');
   const state = join(folder, 'state');
@@ -44,6 +56,7 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
   onTestFinished(async () => {
     command.signalGroup('SIGKILL');
     await command.ended;
+    for (const socket of upgraded) socket.destroy();
     origin.close().closeAllConnections();
     rmSync(folder, { recursive: true, force: true });
   });
@@ -68,6 +81,7 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     configFile,
     accessLog,
     held,
+    upgraded,
     port,
     token,
     writeConfig,
@@ -100,6 +114,18 @@ export async function openConnection(port: number, text: string) {
   await once(socket, 'connect');
   socket.write(text);
   return { socket, received: () => received };
+}
+
+/** A WebSocket that sends nothing. `frames` has one character for each byte after the handshake. */
+export async function openWebSocket(port: number) {
+  const key = `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n`;
+  const { socket, received } = await openConnection(
+    port,
+    `GET /ws HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}\r\n`,
+  );
+  socket.setEncoding('latin1');
+  await waitUntil(() => received().startsWith('HTTP/1.1 101'));
+  return { frames: () => received().replace(/^.*?\r\n\r\n/s, '') };
 }
 
 /** Whether a new connection ends without a response. Does not resolve while it waits in the accept queue. */

@@ -131,7 +131,13 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   const directory = () => single<DirectoryRpc>(bound('DIRECTORY'), 'directory');
   const telemetryObject = () => single<TelemetryRpc>(bound('TELEMETRY'), 'telemetry');
   const proofs = new SuccessLog();
-  const lines = new BatchedLines((text) => console.log(text));
+  const lines = new BatchedLines({
+    async send(body, dropped) {
+      const headers = { 'Roundel-Dropped': dropped };
+      await env.ROUNDEL_LOG?.fetch('http://log/', { method: 'POST', headers, body });
+    },
+    print: (text) => console.log(text),
+  });
   const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
   const telemetry = new TelemetryRecorder({
     telemetryObject,
@@ -159,7 +165,17 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       write: (...entry) => cache.write(...entry),
     },
   });
-  const snapshots = new SnapshotSource({ now, random, directory, sleep, proofs, shared, missingBindings });
+  const isSupervised = env.ROUNDEL_HEARTBEAT_KEY !== undefined;
+  const snapshots = new SnapshotSource({
+    now,
+    random,
+    directory,
+    sleep,
+    proofs,
+    shared,
+    missingBindings,
+    isSupervised,
+  });
   const fetchKey = async (): Promise<string> => {
     const key = await within(telemetryObject().explainKey(), EXPLAIN_KEY_WAIT_MS);
     if (key === null) throw new Error(`no key within ${EXPLAIN_KEY_WAIT_MS} ms`);
@@ -245,9 +261,11 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     telemetryObject,
   };
 
-  const fullLog = createAccessLog({ random, logsAll: true, write: (...line) => lines.add(...line) });
-  // Lines are not batched here, because the platform's log keeps each call as one entry.
-  const sampledLog = createAccessLog({ random, logsAll: false, write: (line) => console.log(line) });
+  // The platform's log keeps each call as one entry.
+  const write: BatchedLines['add'] = (line, context, nowMs) =>
+    env.ROUNDEL_LOG ? lines.add(line, context, nowMs) : console.log(line);
+  const fullLog = createAccessLog({ random, logsAll: true, write });
+  const sampledLog = createAccessLog({ random, logsAll: false, write });
   const signers = new TwoGenerationLru<AffinitySigner | null>(REMEMBERED_MAX);
   const platformCaches = new TwoGenerationLru<PlatformCache>(REMEMBERED_MAX);
   const reserve = (bytes: number) => loans.reserve(bytes);

@@ -35,6 +35,8 @@ const CHECK_WAIT_MS_MIN = 100;
 /** Reached at an age of one minute. Enough for a Directory that is far. */
 const CHECK_WAIT_MS_MAX = 1_500;
 const FIRST_WAIT_MS = 2000;
+/** The longest that a self-hosted start may take. */
+const START_WAIT_MS = 600_000;
 /** For this long after a request's wait has timed out, other requests use the old snapshot without waiting. */
 const GAVE_UP_MS = DEFAULT_AGE_LIMITS.trustedMs;
 /** After this time a check may have died with its request, and another may start. */
@@ -69,6 +71,8 @@ export interface SnapshotSourceDependencies {
   readonly shared?: SharedSnapshots;
   /** The clause that names the bindings which this Worker lacks. */
   readonly missingBindings?: string | null;
+  /** A supervisor ends this process unless it gets a snapshot, so requests wait for the first instead of failing. */
+  readonly isSupervised?: boolean;
 }
 
 /** The request that needs the snapshot. */
@@ -215,6 +219,9 @@ export class SnapshotSource {
   async #waitForFirst(caller: SnapshotCaller): Promise<EdgeSnapshot | null> {
     const isUsable = () => caller.request !== null || this.#provisionalAt <= this.#checkedAt;
     await this.#waitFor(() => this.#snapshot !== null && isUsable(), FIRST_WAIT_MS, caller);
+    // The supervisor reads a refusal from the readiness probe.
+    const isOver = () => this.#snapshot !== null || (caller.request === null && this.#refusal !== null);
+    if (this.#deps.isSupervised) await this.#waitFor(isOver, START_WAIT_MS, caller);
     const sharing = this.#sharingFor(caller);
     // Read again: another isolate may have left a newer one meanwhile.
     const stored = this.#snapshot === null ? await sharing?.shared.read(sharing.user) : null;

@@ -25,7 +25,11 @@ export function handleHeartbeat(request: Request, edge: Edge, executionCtx: Exec
     if ((await request.arrayBuffer()).byteLength > 0) {
       beginDrain();
       // workerd does not wait for background work, so this request stays until counters and log lines are out.
-      await Promise.all([within(edge.telemetry.flush(), TELEMETRY_TIMEOUT_MS), sleep(LINE_BATCH_MS)]);
+      await Promise.all([
+        edge.env.BYTE_ECHO?.fetch('http://drain/'),
+        within(edge.telemetry.flush(), TELEMETRY_TIMEOUT_MS),
+        sleep(LINE_BATCH_MS),
+      ]);
     }
     await writable.close();
   };

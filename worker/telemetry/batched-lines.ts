@@ -1,46 +1,72 @@
-// Batches log lines for the console of plain workerd, where each console call costs more than building its line.
-import { isDraining } from '../../runtime/drain.ts';
-import { type Background, sleep } from '../../runtime/waiting.ts';
+// Sends the access log of a self-hosted process to its supervisor, in batches. The console would block all requests
+// while the supervisor does not read. Here lines wait in a bounded buffer instead, and further ones are counted.
+import { isDraining, onDrain } from '../../runtime/drain.ts';
+import { type Background, sleep, within } from '../../runtime/waiting.ts';
 
 export const LINE_BATCH_MS = 100;
-/** This many typical lines take less than 64 KiB, which fits in a pipe's buffer. */
-const LINES_MAX = 100;
+export const WAITING_CHARACTERS_MAX = 4 * 1024 * 1024;
+/** A sender that is this late belongs to a request that was cancelled. */
+const SENDER_LOST_MS = 1_000;
+
+export interface LineOutputs {
+  /** `dropped`: the number of lines that were lost since the last batch. */
+  send(text: string, dropped: number): Promise<unknown>;
+  /** Blocks until the text is written. */
+  print(text: string): void;
+}
 
 export class BatchedLines {
-  readonly #write: (text: string) => void;
+  readonly #outputs: LineOutputs;
   #lines: string[] = [];
-  /** Epoch ms until which a request's timer will write the lines, unless that request was cancelled. */
-  #awaitedUntil = 0;
+  #characters = 0;
+  #dropped = 0;
+  /** When the request that sends the lines last ran. */
+  #senderAt = Number.NEGATIVE_INFINITY;
 
-  constructor(write: (text: string) => void) {
-    this.#write = write;
+  constructor(outputs: LineOutputs) {
+    this.#outputs = outputs;
   }
 
   /**
-   * `executionCtx` belongs to the request that the line is about. The flush extends that request, but does not delay
+   * `executionCtx` belongs to the request that the line is about. The sending extends that request, but does not delay
    * its response.
    */
   add(line: string, executionCtx: Background, nowMs: number): void {
-    this.#lines.push(line);
-    // A draining process exits with its last response, before any timer.
-    if (this.#lines.length >= LINES_MAX || isDraining()) {
-      this.#flush();
-      return;
+    if (this.#characters >= WAITING_CHARACTERS_MAX) this.#dropped++;
+    else {
+      this.#lines.push(line);
+      this.#characters += line.length;
     }
-    if (nowMs < this.#awaitedUntil) return;
-    this.#awaitedUntil = nowMs + 2 * LINE_BATCH_MS;
-    executionCtx.waitUntil(
-      sleep(LINE_BATCH_MS).then(() => {
-        this.#awaitedUntil = 0;
-        this.#flush();
-      }),
-    );
+    if (isDraining()) this.#print();
+    else if (nowMs - this.#senderAt >= SENDER_LOST_MS) {
+      this.#senderAt = nowMs;
+      executionCtx.waitUntil(this.#sendAll());
+    }
   }
 
-  #flush(): void {
-    if (this.#lines.length === 0) return;
-    const text = this.#lines.join('\n');
-    this.#lines = [];
-    this.#write(text);
+  async #sendAll(): Promise<void> {
+    const unsubscribe = onDrain(() => this.#print());
+    for (await sleep(LINE_BATCH_MS); this.#lines.length > 0; await sleep(LINE_BATCH_MS)) {
+      const [lines, dropped] = [this.#take(), this.#dropped];
+      this.#dropped = 0;
+      const sent = this.#outputs.send(lines.join('\n'), dropped).then(
+        () => true,
+        () => (this.#dropped += dropped + lines.length),
+      );
+      do this.#senderAt = Date.now();
+      while ((await within(sent, LINE_BATCH_MS)) === null);
+    }
+    unsubscribe();
+    this.#senderAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /** A draining process exits with its last response, before anything could be sent. */
+  #print(): void {
+    if (this.#lines.length > 0) this.#outputs.print(this.#take().join('\n'));
+  }
+
+  #take(): string[] {
+    this.#characters = 0;
+    return this.#lines.splice(0);
   }
 }

@@ -36,6 +36,10 @@ export interface Env {
   ROUNDEL_ALERT_SECRET?: string;
   /** "all": every request is logged, whatever the configuration says. `npm start -- --access-log` sets it. */
   ROUNDEL_ACCESS_LOG?: string;
+  /** The helper Worker of `npm start`, which relays WebSockets (worker/processes/byte-echo.ts). */
+  BYTE_ECHO?: { fetch(url: string): Promise<unknown> };
+  /** Where `npm start` takes the lines of the access log. */
+  ROUNDEL_LOG?: { fetch(url: string, init: object): Promise<unknown> };
   /** Authenticates the heartbeats of `npm start`, which generates it. */
   ROUNDEL_HEARTBEAT_KEY?: string;
   /** All objects run in one process. `npm start` sets it. */

@@ -1,9 +1,9 @@
 // Access log lines: always one line, whatever clients send, and no value that was not configured.
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, type TestContext, vi } from 'vitest';
 import { AccessLines, type LoggedFields, type LoggedRequest } from '../../../core/access-log/access-line.ts';
 import { readLog } from '../../../tools/bench/replay/access-log.ts';
 import { createAccessLog } from '../../../worker/telemetry/access-log.ts';
-import { BatchedLines } from '../../../worker/telemetry/batched-lines.ts';
+import { BatchedLines, WAITING_CHARACTERS_MAX } from '../../../worker/telemetry/batched-lines.ts';
 
 const seen = (change: Partial<LoggedRequest> = {}): LoggedRequest => ({
   endedAt: 1_800_000_000_000,
@@ -118,29 +118,53 @@ describe('the access log', () => {
   });
 });
 
-describe('lines for the console of plain workerd', () => {
-  it('are written together, by one timer, soon after a request that was cancelled as well', async () => {
+describe('lines for the supervisor', () => {
+  /** `accept` ends the oldest send that is under way. */
+  function batchedLines(test: TestContext) {
     vi.useFakeTimers();
-    try {
-      const written: string[] = [];
-      const batched = new BatchedLines((text) => written.push(text));
-      let timers = 0;
-      const context = { waitUntil: () => timers++ };
-      for (const line of ['a', 'b', 'c']) batched.add(line, context, 1_000);
-      expect([timers, written]).toEqual([1, []]);
-      await vi.advanceTimersByTimeAsync(100);
-      expect(written).toEqual(['a\nb\nc']);
-      batched.add('d', context, 1_100);
-      vi.clearAllTimers();
-      batched.add('e', context, 1_299);
-      batched.add('f', context, 1_300);
-      expect(timers).toBe(3);
-      await vi.advanceTimersByTimeAsync(100);
-      expect(written[1]).toBe('d\ne\nf');
-      for (let i = 0; i < 250; i++) batched.add('g', context, 1_400);
-      expect(written.slice(2).map((text) => text.split('\n').length)).toEqual([100, 100]);
-    } finally {
-      vi.useRealTimers();
+    test.onTestFinished(() => void vi.useRealTimers());
+    const sent: [text: string, dropped: number][] = [];
+    const open: PromiseWithResolvers<void>[] = [];
+    const lines = new BatchedLines({
+      send(text, dropped) {
+        sent.push([text, dropped]);
+        const sending = Promise.withResolvers<void>();
+        open.push(sending);
+        return sending.promise;
+      },
+      print: () => expect.unreachable(),
+    });
+    return { sent, open, add: (line: string) => lines.add(line, { waitUntil() {} }, Date.now()) };
+  }
+
+  it('are sent together, also after the request that was to send them is cancelled', async (test) => {
+    const { sent, add } = batchedLines(test);
+    add('a');
+    add('b');
+    vi.clearAllTimers();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect(sent).toEqual([]);
+    add('c');
+    await vi.advanceTimersByTimeAsync(100);
+    expect(sent).toEqual([['a\nb\nc', 0]]);
+  });
+
+  it('wait up to a limit while a batch is under way, and lost ones are counted', async (test) => {
+    const { sent, open, add } = batchedLines(test);
+    const long = 'x'.repeat(WAITING_CHARACTERS_MAX / 2);
+    for (const line of ['first', long, long, 'dropped', 'dropped']) {
+      add(line);
+      await vi.advanceTimersByTimeAsync(5_000);
     }
+    expect(sent).toEqual([['first', 0]]);
+    open[0]?.reject(new Error('lost'));
+    await vi.advanceTimersByTimeAsync(100);
+    open[1]?.resolve();
+    add('last');
+    await vi.advanceTimersByTimeAsync(100);
+    expect(sent.slice(1).map(([text, dropped]) => [text.length, dropped])).toEqual([
+      [WAITING_CHARACTERS_MAX + 1, 3],
+      [4, 0],
+    ]);
   });
 });

@@ -7,7 +7,7 @@ import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/in
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test advances it. */
-function setUp(configMs = 2_000, missingBindings: string | null = null) {
+function setUp(configMs = 2_000, missingBindings: string | null = null, isSupervised = false) {
   let nowMs = 1_000_000;
   const timers: { at: number; fire: () => void }[] = [];
   const queries: SnapshotRequest[] = [];
@@ -34,6 +34,7 @@ function setUp(configMs = 2_000, missingBindings: string | null = null) {
     random: { next: () => 0 },
     proofs,
     missingBindings,
+    isSupervised,
     now: () => nowMs,
     sleep,
     directory: () => ({
@@ -117,6 +118,18 @@ function replyTo(
     shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
   };
 }
+
+it.for([
+  [true, 1],
+  [false, null],
+] as const)(
+  'a request waits for a slow first snapshot only under a supervisor: %s',
+  async ([isSupervised, version]) => {
+    const { directory, getCurrent } = setUp(2_000, null, isSupervised);
+    directory.latencyMs = 3_000;
+    expect(await getCurrent(5_000, new Request('http://a.test/'))).toMatchObject({ version });
+  },
+);
 
 describe('with a Directory that is starting, on storage that was rolled back,', () => {
   const START_MS = 1_000;

@@ -1,4 +1,4 @@
-// Opens a WebSocket to a backend with a custom Host header, on self-hosted workerd. JavaScript can neither pause a
+// Opens a WebSocket to a backend on self-hosted workerd, with any Host header. JavaScript can neither pause a
 // WebSocket nor see its send queue (https://github.com/cloudflare/workerd/issues/988), so only a connection that the
 // runtime itself relays has backpressure. The Worker beside the edge (worker/processes/byte-echo.ts) opens one.
 import { env } from 'cloudflare:workers';
@@ -9,6 +9,8 @@ import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-m
 import type { SocketRequest } from './socket-fetch.ts';
 
 const { BYTE_ECHO: echo } = env as { readonly BYTE_ECHO?: Fetcher };
+
+export const canUpgradeNatively = echo !== undefined;
 
 /**
  * Null where there is no such Worker, as on Cloudflare: the caller then uses socket-websocket.ts. Rejects as

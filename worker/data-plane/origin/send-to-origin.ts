@@ -14,6 +14,7 @@ import {
   transportWithoutSocket,
 } from '../../../core/origins/transport.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { canUpgradeNatively } from './native-websocket.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByBinding } from './send-by-binding.ts';
 import { sendByFetch, sendRenamed } from './send-by-fetch.ts';
@@ -25,8 +26,10 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
   if (backend.binding !== null) return sendByBinding(origin, backend.binding);
   // fetch would check the certificate against the host of the URL.
   if (backend.config.tlsServerName !== undefined) return sendBySocket(origin);
-  // fetch is better for WebSockets, and the path that it encodes again matters less.
   const isUpgrade = fieldValue(origin.fields, 'upgrade') !== undefined;
+  // A drain could not close a WebSocket that fetch has opened.
+  if (isUpgrade && canUpgradeNatively) return sendBySocket(origin);
+  // Elsewhere fetch is better for WebSockets, and the path that it encodes again matters less.
   const destination = {
     origin: backend.origin,
     host,

@@ -2,17 +2,14 @@
 // SCAN, lists the keys and runs it again. The interpreter is in core/redis/scripting.
 import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
-import { ScanPages } from '../../../core/redis/commands/scan-pages.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
-import { addRange, keys, storeCursors } from './list-keys.ts';
 import { loadScripting } from './load-scripting.ts';
 import type { RedisStore } from './redis-store.ts';
 import { ScriptTexts } from './script-texts.ts';
 
-/** Each pattern takes one, and so does each further range of a long SCAN. */
-const LISTINGS_MAX = 32;
+const LISTINGS_MAX = 16;
 
 const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.namespace);
 
@@ -41,33 +38,31 @@ export async function withScriptText(store: RedisStore, request: Request): Promi
   return request;
 }
 
-export async function executeScript(store: RedisStore, original: Request): Promise<Reply> {
+/** `list`: the keys that match a pattern. */
+export async function executeScript(
+  store: RedisStore,
+  original: Request,
+  list: (pattern: string) => Promise<string[]>,
+): Promise<Reply> {
   const request = await withScriptText(store, original);
   const listings: [pattern: string, keys: string[]][] = [];
   const inputs = newJobInputs(store.caller.edge.random);
-  for (let round = 0; ; round++) {
+  for (;;) {
     try {
-      const reply = await store.run(
+      return await store.run(
         listings.length === 0 ? request : [EVAL_LISTED, JSON.stringify(listings), ...request],
         inputs,
       );
-      if (inputs.scanPages) await storeCursors(store, inputs.scanPages);
-      return reply;
     } catch (error) {
       const pattern = patternToList(error);
       if (pattern === null) throw error;
-      if (round > LISTINGS_MAX) {
+      if (listings.length === LISTINGS_MAX) {
         throw new RedisError(
-          `ERR the script needs more than ${LISTINGS_MAX} listings of keys: nothing was written`,
+          `ERR a script may list keys by at most ${LISTINGS_MAX} patterns: nothing was written`,
         );
       }
-      // The first run may have been a combiner's, whose error does not tell SCAN from KEYS.
-      if (inputs.scanPages === undefined) inputs.scanPages = new ScanPages();
-      else if (inputs.scanPages.wanted) await addRange(store, inputs.scanPages, inputs.scanPages.wanted);
-      else {
-        listings.push([pattern, await keys(store, [pattern])]);
-        checkReplyBytes(replyBytes(listings));
-      }
+      listings.push([pattern, await list(pattern)]);
+      checkReplyBytes(replyBytes(listings));
     }
   }
 }
