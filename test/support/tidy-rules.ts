@@ -47,7 +47,10 @@ const SEPARATE_IN_CORE = ['replication', 'load-balancing', 'cache', 'config'];
 /** What the labs, the other folders of tools/bench, may import besides themselves. */
 const SHARED_BY_LABS = ['harness', 'load', 'report', 'support'];
 /** The labs that a lab builds on. */
-const BUILDS_ON: Record<string, readonly string[]> = { choose: ['queues', 'replay'] };
+const BUILDS_ON: Record<string, readonly string[]> = {
+  choose: ['queues', 'replay'],
+  restarts: ['large-files', 'resize', 'torture'],
+};
 
 interface Import {
   readonly specifier: string;

@@ -60,6 +60,7 @@ import {
   SCENARIOS,
 } from './resilience/run-resilience.ts';
 import { addResizeOptions, type ResizeFlags, resizeTable, runResize } from './resize/run-resize.ts';
+import { addSoakOptions, findingsTable, runSoak, type SoakFlags } from './restarts/run-soak.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
 import { runService, serviceTable } from './startup/run-service.ts';
 import { runStartup } from './startup/run-startup.ts';
@@ -263,6 +264,15 @@ export const LABS: Readonly<Record<string, Lab>> = {
       tortureTable,
       torturePlots,
     ),
+  },
+  soak: {
+    summary: 'growth of memory, descriptors and disk in an hour with every feature on, self-hosted',
+    notInQuick: 'it runs for a given time',
+    addOptions: addSoakOptions,
+    workloads: [
+      'pages, uploads, ranges, WebSockets, key-value calls, Redis and purges; every body is checked',
+    ],
+    run: withOutput((flags, own: SoakFlags) => runSoak({ ...own, ...flags }), findingsTable),
   },
   resize: {
     summary:

@@ -9,8 +9,7 @@ import {
   VALUES_MAX,
 } from '../budget.ts';
 import { libraryError, NATIVE } from '../calls.ts';
-import { call, firstOf, index, toText } from '../operators.ts';
-import { after, finish, type Job, Paused, start } from '../pausing.ts';
+import { call, index, toText } from '../operators.ts';
 import { isTrue, NOTHING, Table, typeOf, type Value } from '../values.ts';
 import { type Args, badArgument, int32At, integerAt, type Library, stringAt, untilNul } from './arguments.ts';
 import { format } from './format.ts';
@@ -32,7 +31,7 @@ function plainSearch(text: string, wanted: string, from: number): number {
     const candidate = text.indexOf(wanted.charAt(0), at);
     spendOnBytes((candidate < 0 ? text.length : candidate) - at);
     if (candidate < 0) return -1;
-    spend(2 + (wanted.length >> 3));
+    spend(3 + (wanted.length >> 3));
     if (text.startsWith(wanted, candidate)) return candidate;
     at = candidate;
   }
@@ -90,7 +89,7 @@ function expand(out: StringBuilder, template: string, capture: (digit: number) =
   }
 }
 
-function* gsub(args: Args): Job<Args> {
+function gsub(args: Args): Args {
   const [text, pattern, by] = [stringAt(args, 0), patternAt(args, 1), args[2]];
   const most = int32At(args, 3, text.length + 1);
   const template = toText(by);
@@ -100,18 +99,15 @@ function* gsub(args: Args): Job<Args> {
   const isAnchored = pattern[0] === '^';
   const matcher = new Matcher(text, isAnchored ? pattern.slice(1) : pattern);
   const out = new StringBuilder();
-  const replace = (from: number, end: number) => {
-    const whole = text.slice(from, end);
+  const replace = (start: number, end: number) => {
+    const whole = text.slice(start, end);
     if (template !== undefined) {
-      return expand(out, template, (digit) => (digit === 0 ? whole : matcher.capture(digit - 1, from, end)));
+      return expand(out, template, (digit) => (digit === 0 ? whole : matcher.capture(digit - 1, start, end)));
     }
     const value =
       by instanceof Table
-        ? index(by, matcher.capture(0, from, end), NATIVE)
-        : after(call(by, matcher.captures(from, end)), firstOf);
-    return after(value, add, whole);
-  };
-  const add = (value: Value, whole: string) => {
+        ? index(by, matcher.capture(0, start, end), NATIVE)
+        : call(by, matcher.captures(start, end))[0];
     const replacement = isTrue(value) ? toText(value) : whole;
     if (replacement === undefined) throw libraryError(`invalid replacement value (a ${typeOf(value)})`);
     out.add(replacement);
@@ -122,8 +118,7 @@ function* gsub(args: Args): Job<Args> {
     if (end >= 0) {
       count++;
       if (at > copied) out.add(text.slice(copied, at));
-      const replaced = replace(at, end);
-      if (replaced instanceof Paused) yield* finish(replaced);
+      replace(at, end);
       copied = end;
     }
     at = Math.max(end, at + 1);
@@ -176,6 +171,6 @@ export const STRING: Library = {
   match: (args) => search(args, false),
   gmatch,
   gfind: gmatch,
-  gsub: (args) => start(gsub(args)),
+  gsub,
   format,
 };

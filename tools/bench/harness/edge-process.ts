@@ -41,6 +41,9 @@ export interface EdgeProcessOptions {
   readonly backups?: string;
   /** The folder of another checkout to start, with its dependencies installed. */
   readonly checkout?: string;
+  /** Further flags and variables. */
+  readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promise<EdgeProcess> {
@@ -48,14 +51,14 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   const configFile = join(stateDir, 'config.json');
   writeFileSync(configFile, JSON.stringify(options.config ?? {}));
   // Without this, the product would believe that npm had started it, and would wait for the end of the lab's npm.
-  const { npm_lifecycle_event: _, ...env } = process.env;
+  const { npm_lifecycle_event: _, ...env }: NodeJS.ProcessEnv = { ...process.env, ...options.env };
   // The torture lab starts the product hundreds of times.
   env.NODE_COMPILE_CACHE ??= join(repository, 'node_modules/.cache/node');
   const own = ['--port', '0', '--state', stateDir, '--config', configFile];
   if (options.backups) own.push('--backups', options.backups);
   if (options.redis) own.push('--redis-port', '0');
   if (options.processes !== 'as the product chooses') own.push('--processes', String(options.processes ?? 1));
-  const args = ['local/start.ts', '--no-mocks', ...own];
+  const args = ['local/start.ts', '--no-mocks', ...own, ...(options.args ?? [])];
   const child = runNode(args, {
     cwd: options.checkout ?? repository,
     env,
