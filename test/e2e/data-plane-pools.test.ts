@@ -184,10 +184,10 @@ describe('a split between pools', () => {
 describe('a fallback pool', () => {
   it('does not take over because of a few broken URLs, but does if all fail while probes pass', async () => {
     for (const name of ['a', 'b'] as const) origin(name).script({ on: '/broken/*', answer: '503' });
-    for (let i = 0; i < 30; i++) await send('probed.test', { path: `/broken/${i % 3}?n=${i}` });
+    for (let i = 0; i < 30; i++) await send('probed.test', { path: `/broken/v${i % 3}?n=${i}` });
     expect(requestCounts()).toEqual([15, 15, 0, 0]);
     // One client alone ejects no backend whose probes pass.
-    for (let i = 3; i < 7; i++) await send('probed.test', { path: `/broken/${i}`, from: `127.0.0.${i}` });
+    for (let i = 3; i < 7; i++) await send('probed.test', { path: `/broken/v${i}`, from: `127.0.0.${i}` });
     await send('probed.test');
     expect(requestCounts()).toEqual([17, 17, 1, 0]);
   });

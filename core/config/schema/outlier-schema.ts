@@ -31,7 +31,7 @@ export const outlierSchema = z.strictObject({
     .max(10)
     .default(1.9)
     .describe(
-      'Eject a backend whose success rate is this many standard deviations below the average of the pool. Needs 5 backends with `minRequests`. 0 = off.',
+      'Eject a backend whose success rate is this many standard deviations below the average of the pool. Needs 5 backends with `minRequests`. 0 = backends are never compared with their peers.',
     ),
   minRequests: z
     .int()

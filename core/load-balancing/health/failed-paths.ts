@@ -1,7 +1,9 @@
 // Distinguishes a failing backend from a few broken URLs, so that outlier detection does not eject a healthy backend.
 // The backend is at fault if its failures span many paths, or if another backend has since served a request that it
-// failed. Paths are counted without their query, so that varying it adds no evidence. Requests are compared by method
-// and whole URL, because "/" may work where "/?s=x" fails.
+// failed. Paths are counted without their ids and query, so that varying those adds no evidence. Requests are compared
+// by method and whole URL, because "/" may work where "/?s=x" fails.
+
+import { endpointOf } from '../../http/url/endpoint.ts';
 import type { Target } from '../../http/url/target.ts';
 import { keepOnly } from '../keep-only.ts';
 
@@ -36,7 +38,7 @@ export class FailedPaths {
     for (const byBackend of Object.values(this.#failures)) {
       const failures = byBackend.get(backend) ?? { paths: new Set(), requests: new Set() };
       byBackend.set(backend, failures);
-      if (failures.paths.size < MANY_PATHS) failures.paths.add(requested.target.path);
+      if (failures.paths.size < MANY_PATHS) failures.paths.add(endpointOf(requested.target.path));
       trim(failures.requests.add(request));
     }
     if ((this.#servedBy.get(request) ?? backend) === backend) trim(this.#servedBy.set(request, null));

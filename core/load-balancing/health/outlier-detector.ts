@@ -1,10 +1,12 @@
 // Ejects a backend for a while if this isolate's requests to it fail: passive health checking. The rules are those of
 // Envoy's outlier detection. Errors of the connection and of the response are counted separately, so that an occasional
-// 503 does not save a backend that refuses connections, or the other way round.
+// 503 does not save a backend that refuses connections, or the other way round. Envoy compares backends only at high
+// traffic, so attempt-log.ts adds a comparison that needs few requests.
 import type { Random } from '../../random.ts';
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
 import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
+import { AttemptLog } from './attempt-log.ts';
 import { FailedPaths, type Requested, type Span } from './failed-paths.ts';
 import { FailingClients } from './failing-clients.ts';
 
@@ -14,7 +16,7 @@ export interface OutlierParameters {
   readonly consecutiveLocalErrors: number;
   /** Share of a backend's requests in an interval, 0–1; 0 = off. */
   readonly failureRatio: number;
-  /** Standard deviations below the mean success rate; 0 = off. */
+  /** Standard deviations below the mean success rate; 0 = backends are not compared at all. */
   readonly deviation: number;
   /** Fewest requests to a backend in an interval for its ratio or rate to count. */
   readonly minRequests: number;
@@ -52,21 +54,26 @@ interface BackendStats {
   ejectedAt: number;
   /** Epoch ms; 0 = never ejected. */
   ejectedUntil: number;
+  /** Since its last ejection. */
+  hasSucceeded: boolean;
 }
 
 const JITTER_RATIO = 0.1;
+const NO_CLIENT = () => '';
 
 export class OutlierDetector {
   readonly #random: Random;
   #parameters: OutlierParameters;
   /** Backends that may get traffic. */
   #eligible: readonly string[] = [];
+  #eligibleIds: ReadonlySet<string> = new Set();
   /** True if another pool takes the requests when none is left here. */
   #hasFallback = false;
   readonly #stats = new Map<string, BackendStats>();
   readonly #ejected = new ExpiringSet();
   readonly #failedPaths = new FailedPaths();
   readonly #failingClients = new FailingClients();
+  readonly #log = new AttemptLog();
   #intervalStartedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parameters: OutlierParameters, random: Random) {
@@ -86,6 +93,7 @@ export class OutlierDetector {
   ): void {
     this.#parameters = parameters;
     this.#eligible = eligible;
+    this.#eligibleIds = new Set(eligible);
     this.#hasFallback = hasFallback;
     keepOnly(all, this.#stats, this.#ejected);
     this.#failedPaths.keepOnly(all);
@@ -94,8 +102,8 @@ export class OutlierDetector {
 
   /**
    * `isUsable` returns whether a backend is available apart from ejection. Requests to a backend that is already
-   * ejected are not counted. `requested` is given in a pool with health checks: there, a usable backend has passed its
-   * probes, so a few broken URLs do not eject it. `client` names the request's sender. O(1); O(n) at an ejection and once an interval.
+   * ejected are not counted. With `hasProbes`, a usable backend has passed its health checks, so a few broken URLs do
+   * not eject it. `client` names the request's sender. O(1) for a success; O(n) for a failure, and once an interval.
    */
   record(
     backend: string,
@@ -104,14 +112,17 @@ export class OutlierDetector {
     isUsable: (backend: string) => boolean,
     requested: Requested | null = null,
     client: (() => string) | null = null,
+    hasProbes = requested !== null,
   ): readonly Detection[] {
     const detections: Detection[] = [];
     const detect = (found: string, cause: OutlierCause): void => {
       // A spared backend keeps its counts, so that it is ejected as soon as there is more evidence.
-      const passesProbes = requested !== null && isUsable(found);
+      const passesProbes = hasProbes && isUsable(found);
+      // Without probes, an outage looks like a broken URL, and must still reach the fallback pool.
+      const mayBeUrl = passesProbes || (!hasProbes && this.#log.isBrokenUrl(this.#hasFallback));
       const others = this.#eligible.filter((other) => other !== found);
       const isSpared =
-        (passesProbes && !this.#isToBlame(found, cause, nowMs, isUsable)) ||
+        (mayBeUrl && !this.#isToBlame(found, cause, nowMs, isUsable)) ||
         this.#failingClients.isOneClient(found, others, nowMs - this.#parameters.intervalMs, passesProbes);
       const ejectedUntil = isSpared ? null : this.#ejectIfAllowed(found, nowMs, isUsable);
       detections.push({ backend: found, cause, ejectedUntil });
@@ -125,9 +136,24 @@ export class OutlierDetector {
     if (requested !== null) {
       if (outcome === 'success') this.#failedPaths.recordSuccess(backend, requested);
       else this.#failedPaths.recordFailure(backend, requested);
+      this.#log.add(backend, outcome !== 'success', requested, client ?? NO_CLIENT, this.#eligible.length);
     }
-    const cause = this.#countAndDetect(this.#statsOf(backend), outcome);
+    const stats = this.#statsOf(backend);
+    const cause = this.#countAndDetect(stats, outcome);
     if (cause !== null) detect(backend, cause);
+    const isCompared = requested !== null && this.#isCompared(outcome, stats);
+    if (
+      isCompared &&
+      this.ejectedUntil(backend, nowMs) === null &&
+      this.#isOutlier(backend, nowMs, isUsable)
+    ) {
+      // At low traffic a backend gets its next request late. That wait is no recovery, and must not shorten its ejection.
+      const quietSince = stats.hasSucceeded ? stats.ejectedUntil : nowMs;
+      const ejectedUntil = this.#mayEject(backend, nowMs, isUsable)
+        ? this.eject(backend, nowMs, quietSince)
+        : null;
+      detections.push({ backend, cause: 'success-rate', ejectedUntil });
+    }
     return detections;
   }
 
@@ -145,16 +171,17 @@ export class OutlierDetector {
    * Ejects the backend whatever share of the pool is ejected already, because it certainly cannot respond. Returns
    * until when. O(1).
    */
-  eject(backend: string, nowMs: number): number {
+  eject(backend: string, nowMs: number, quietSince = this.#statsOf(backend).ejectedUntil): number {
     const { intervalMs, baseEjectionMs, maxEjectionMs } = this.#parameters;
     const stats = this.#statsOf(backend);
     Object.assign(stats, { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
     this.#failedPaths.clearBackend(backend);
-    const quietIntervals = Math.floor((nowMs - stats.ejectedUntil) / intervalMs);
+    const quietIntervals = Math.floor((nowMs - quietSince) / intervalMs);
     stats.ejections = Math.max(0, stats.ejections - quietIntervals) + 1;
     // A random extra, so that the isolates do not all return to the backend at once.
     const uncappedMs = baseEjectionMs * stats.ejections * (1 + JITTER_RATIO * this.#random.next());
     stats.ejectedAt = nowMs;
+    stats.hasSucceeded = false;
     stats.ejectedUntil = nowMs + Math.round(Math.min(uncappedMs, maxEjectionMs));
     this.#ejected.add(backend, stats.ejectedUntil);
     return stats.ejectedUntil;
@@ -188,7 +215,8 @@ export class OutlierDetector {
   #countAndDetect(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
     const { consecutiveGatewayErrors, consecutiveLocalErrors, failureRatio, minRequests } = this.#parameters;
     stats.requests++;
-    if (outcome !== 'success') stats.failures++;
+    if (outcome === 'success') stats.hasSucceeded = true;
+    else stats.failures++;
     if (outcome === 'local-error') stats.localErrors++;
     else {
       stats.localErrors = 0;
@@ -230,9 +258,30 @@ export class OutlierDetector {
     isUsable: (backend: string) => boolean,
   ): boolean {
     const span: Span = cause === 'failure-ratio' || cause === 'success-rate' ? 'interval' : 'streak';
-    const isInUse = (other: string) =>
-      this.#eligible.includes(other) && this.ejectedUntil(other, nowMs) === null && isUsable(other);
-    return this.#failedPaths.isBackendAtFault(backend, span, isInUse);
+    return this.#failedPaths.isBackendAtFault(backend, span, (other) =>
+      this.#isInUse(other, nowMs, isUsable),
+    );
+  }
+
+  #isInUse(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
+    return this.#eligibleIds.has(backend) && this.ejectedUntil(backend, nowMs) === null && isUsable(backend);
+  }
+
+  /** Errors whose own rule is turned off start no comparison, nor do those of a backend that is simply down. */
+  #isCompared(outcome: AttemptOutcome, { hasSucceeded }: BackendStats): boolean {
+    const { deviation, consecutiveGatewayErrors, consecutiveLocalErrors } = this.#parameters;
+    if (outcome === 'success' || deviation === 0) return false;
+    if (outcome === 'server-error') return true;
+    return outcome === 'local-error'
+      ? hasSucceeded && consecutiveLocalErrors > 0
+      : consecutiveGatewayErrors > 0;
+  }
+
+  /** The comparison must not undercut a higher limit for errors in a row. */
+  #isOutlier(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
+    const { consecutiveGatewayErrors, consecutiveLocalErrors } = this.#parameters;
+    const failuresMin = Math.max(consecutiveGatewayErrors, consecutiveLocalErrors);
+    return this.#log.isOutlier(backend, failuresMin, (other) => this.#isInUse(other, nowMs, isUsable));
   }
 
   /** Returns until when it is ejected, or null if it must stay. Its counts start again either way. */
@@ -261,6 +310,7 @@ export class OutlierDetector {
         ejections: 0,
         ejectedAt: 0,
         ejectedUntil: 0,
+        hasSucceeded: false,
       };
       this.#stats.set(backend, stats);
     }

@@ -142,15 +142,15 @@ function feedOutlierDetector(
   symptom: string,
   nowMs: number,
 ): void {
-  const requested = pool.config.health ? ctx : null;
   for (const detection of pool.state.outliers.record(
     backend.id,
     outcome,
     nowMs,
     usableIn(ctx, pool),
-    requested,
+    ctx,
     // Behind a proxy that is not trusted, all clients have one address.
     () => `${ctx.clientIp} ${fieldValue(ctx.received, 'user-agent')}`,
+    pool.config.health !== undefined,
   )) {
     handleDetection(ctx, pool, detection, nowMs);
   }

@@ -76,8 +76,8 @@ describe('a pool whose probes pass', () => {
   it.each(['g', 'l', '5'])(
     'keeps its backends while up to four paths fail, and ejects them at five: %s',
     (letter) => {
-      expect(ejectedAfter(200, ...onBoth('1234', letter))).toEqual([]);
-      expect(ejectedAfter(200, ...onBoth('12345', letter))).toEqual(['a', 'b']);
+      expect(ejectedAfter(200, ...onBoth('vwxy', letter))).toEqual([]);
+      expect(ejectedAfter(200, ...onBoth('vwxyz', letter))).toEqual(['a', 'b']);
     },
   );
 
@@ -100,7 +100,7 @@ describe('a pool whose probes pass', () => {
   });
 
   it('does not add failures before a success to a streak', () => {
-    const sporadic = [...'1234'].flatMap((path) => [`a /${path} g`, 'a / .']);
+    const sporadic = [...'ghij'].flatMap((path) => [`a /${path} g`, 'a / .']);
     expect(ejectedAfter(1, ...sporadic, ...Array(10).fill('a /x g'))).toEqual([]);
   });
 
@@ -110,7 +110,7 @@ describe('a pool whose probes pass', () => {
       const { detector, until } = pool(ids);
       for (let i = 0; i < 200; i++) {
         for (const id of ids) detector.record(id, 'success', 0, () => true, requested('/'));
-        detector.record('a', 'server-error', 0, () => true, requested(`/${i % paths}`));
+        detector.record('a', 'server-error', 0, () => true, requested(`/v${i % paths}`));
       }
       detector.record('b', 'success', 10_000, () => true, requested('/'));
       return until('a', 10_000) !== null;

@@ -1,0 +1,152 @@
+// Outlier detection compares a backend with its peers at any traffic, and takes neither a URL nor a client for a backend.
+import { describe, expect, it } from 'vitest';
+import { outlierSchema } from '../../../../../core/config/schema/outlier-schema.ts';
+import { outcomeOfStatus } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
+import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
+import { seededRandom } from '../../../../../core/random.ts';
+import { hashKey } from '../../../../../core/sharding/key-hash.ts';
+
+interface Site {
+  readonly statusOf: (backend: string, url: string, client: string, chance: number) => number;
+  readonly urlOf?: (n: number, chance: number) => string;
+  readonly clientOf?: (n: number) => string;
+  /** Default: round robin. */
+  readonly hashBy?: 'url' | 'client';
+  readonly backends?: number;
+  readonly requests?: number;
+  readonly gapMs?: number;
+  readonly hasProbes?: boolean;
+  readonly hasFallback?: boolean;
+  readonly outlier?: object;
+}
+
+const slug = (n: number) => `/${String(n).replace(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}`;
+
+function play(site: Site) {
+  const {
+    statusOf,
+    urlOf = slug,
+    clientOf = (n) => `client ${n % 101}`,
+    requests = 600,
+    gapMs = 6_000,
+  } = site;
+  const ids = Array.from({ length: site.backends ?? 3 }, (_, n) => `b${n}`);
+  const parameters = outlierSchema.parse(site.outlier ?? {});
+  const random = seededRandom(1);
+  const detector = new OutlierDetector(parameters, random);
+  detector.reconfigure(parameters, ids, ids, site.hasFallback);
+  const ejected = new Set<string>();
+  let [failures, failuresUntilEjection] = [0, 0];
+  for (let n = 0; n < requests; n++) {
+    const [url, client] = [urlOf(n, random.next()), clientOf(n)];
+    const usable = ids.filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
+    const backend = usable[(site.hashBy ? hashKey({ url, client }[site.hashBy]) >>> 0 : n) % usable.length];
+    if (backend === undefined) continue;
+    const status = statusOf(backend, url, client, random.next());
+    if (status >= 500) failures++;
+    if (ejected.size === 0) failuresUntilEjection = failures;
+    const requested = {
+      method: 'GET',
+      target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
+    };
+    const outcome = outcomeOfStatus(status);
+    for (const one of detector.record(
+      backend,
+      outcome,
+      n * gapMs,
+      () => true,
+      requested,
+      () => client,
+      site.hasProbes ?? true,
+    ))
+      if (one.ejectedUntil !== null) ejected.add(one.backend);
+  }
+  return { ejected: [...ejected].sort(), failures, failuresUntilEjection };
+}
+
+const firstIsBroken: Site['statusOf'] = (backend) => (backend === 'b0' ? 500 : 200);
+
+describe('a backend that answers 500', () => {
+  it.each<[string, Partial<Site>]>([
+    ['at ten requests a minute', {}],
+    ['at a thousand a second', { gapMs: 1 }],
+    ['without probes', { hasProbes: false }],
+    ['with one peer', { backends: 2 }],
+    ['among 100', { backends: 100, requests: 1_000 }],
+    ['for one URL and one client', { urlOf: () => '/', clientOf: () => 'monitor' }],
+    ['for URLs that differ in an id', { urlOf: (n) => `/orders/${n}` }],
+    ['for URLs that differ in the query', { urlOf: (n) => `/?p=${n}` }],
+    ['when URLs are hashed', { hashBy: 'url' }],
+    ['when clients are sticky', { hashBy: 'client' }],
+  ])('is ejected after a few failures %s', (_, site) => {
+    const { ejected, failuresUntilEjection } = play({ statusOf: firstIsBroken, ...site });
+    expect(ejected).toEqual(['b0']);
+    expect(failuresUntilEjection).toBeLessThanOrEqual(8);
+  });
+
+  it('stays out of the pool for most of an hour with little traffic', () => {
+    expect(play({ statusOf: firstIsBroken }).failures).toBeLessThan(25);
+  });
+
+  it.each([
+    [0.3, 0],
+    [0.6, 0.05],
+  ])('is ejected if it fails %f of its requests, and its peers %f', (own, peers) => {
+    const statusOf: Site['statusOf'] = (backend, _, __, chance) =>
+      chance < (backend === 'b0' ? own : peers) ? 500 : 200;
+    expect(play({ statusOf }).ejected).toEqual(['b0']);
+  });
+
+  it('is ejected beside another that does', () => {
+    const statusOf = (backend: string) => (backend === 'b2' ? 200 : 500);
+    expect(play({ statusOf, outlier: { maxEjectedRatio: 1 } }).ejected).toEqual(['b0', 'b1']);
+  });
+
+  it.each([{ deviation: 0 }, { maxEjectedRatio: 0 }, { consecutiveGatewayErrors: 1_000 }])(
+    'stays with %j',
+    (outlier) => {
+      expect(play({ statusOf: firstIsBroken, outlier }).ejected).toEqual([]);
+    },
+  );
+});
+
+describe('no backend is ejected', () => {
+  const broken = (status: number) => (_: string, url: string) => (url.startsWith('/broken') ? status : 200);
+
+  it.each([500, 503].flatMap((status) => [true, false].map((hasProbes) => [status, hasProbes] as const)))(
+    'for a URL that gets %i from all, with probes: %s',
+    (status, hasProbes) => {
+      const sites: Partial<Site>[] = [
+        { urlOf: () => '/broken' },
+        { urlOf: (n) => `/broken/${n}` },
+        { urlOf: (n) => `/broken/${n}`, gapMs: 1 },
+        { urlOf: (n, chance) => (chance < 0.7 ? `/broken/${n}` : slug(n)), hasFallback: true },
+      ];
+      for (const site of sites)
+        expect(play({ statusOf: broken(status), hasProbes, ...site }).ejected).toEqual([]);
+    },
+  );
+
+  it.each<[string, Partial<Site>]>([
+    ['round robin', { urlOf: (n) => (n % 3 === 0 ? `/broken/${n}` : slug(n)) }],
+    ['hashing', { urlOf: (n) => (n % 3 === 0 ? '/broken' : slug(n)), hashBy: 'url' }],
+  ])('if %s sends a broken URL to one backend only', (_, site) => {
+    expect(play({ statusOf: broken(500), ...site })).toMatchObject({ ejected: [], failures: 200 });
+  });
+
+  it('for sticky clients that every backend would fail', () => {
+    const clientOf = (n: number) => (n % 4 === 0 ? 'bot' : `client ${n}`);
+    const statusOf: Site['statusOf'] = (_, __, client) => (client === 'bot' ? 500 : 200);
+    expect(play({ statusOf, clientOf, hashBy: 'client' })).toMatchObject({ ejected: [], failures: 150 });
+  });
+
+  it.each([0.01, 0.05, 0.3])('by chance, if all fail %f of their requests', (ratio) => {
+    const statusOf: Site['statusOf'] = (_, __, ___, chance) => (chance < ratio ? 500 : 200);
+    expect(play({ statusOf, requests: 1_500 / ratio / 3, gapMs: 1 }).ejected).toEqual([]);
+  });
+
+  it('unless they all fail without probes, serve nothing else, and have a fallback pool', () => {
+    const site = { statusOf: () => 503, urlOf: () => '/', hasProbes: false, hasFallback: true, gapMs: 1 };
+    expect(play(site).ejected).toEqual(['b0', 'b1', 'b2']);
+  });
+});
