@@ -16,6 +16,7 @@ import type { Incidents } from '../core/status/status-inputs.ts';
 import type {
   AppendReply,
   Counted,
+  FoundRequest,
   RecentCacheUse,
   TelemetryBatch,
   TelemetryRpc,
@@ -191,6 +192,13 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     limit: number,
   ): Promise<{ events: StoredEvent[]; cursor: string | null }> {
     return this.eventStore.page(after, limit);
+  }
+
+  async findRequest(id: string, limit: number): Promise<FoundRequest> {
+    return {
+      events: this.eventStore.ofRequest(id, limit),
+      request: this.trafficStore.failure(id, Date.now()),
+    };
   }
 
   async explanation(id: string): Promise<string | null> {

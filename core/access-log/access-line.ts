@@ -1,6 +1,8 @@
 // One request as a line of the access log: JSON, with the names that `npm run bench -- replay` and common tools read.
-import { compileGlob, isListed, isPattern } from '../glob.ts';
+import { compileGlob, isPattern } from '../glob.ts';
 import { type Fields, fieldValue, linesByName } from '../http/fields.ts';
+import { safeJson } from '../text/plain-text.ts';
+import { redactPath, redactUrl } from '../text/redact-url.ts';
 
 export interface LoggedRequest {
   /** When the response began, in epoch ms. */
@@ -45,7 +47,8 @@ export class AccessLines {
   formatLine(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
     const { url, status, bytes, durationMs, attempts, fields, rewrittenTo } = request;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
-    const path = redactQueryValues(target, query);
+    const isWhole = query.includes('*');
+    const path = isWhole ? target || '/' : redactUrl(target, query);
     const { requestId, clientIp, method, route, pool, backend, cache } = request;
     const raw = { requestId, clientIp, method, host, path, route, pool, backend, cache };
     const text = isPlain(request) ? raw : escapedTexts(raw);
@@ -56,8 +59,11 @@ export class AccessLines {
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
       `"attempts":${attempts},"cache":"${text.cache}"${sampleRatio < 1 ? `,"sampleRatio":${sampleRatio}` : ''}`;
     const traceparent = fieldValue(fields, 'traceparent');
-    const routed = rewrittenTo === undefined ? line : `${line},"rewrittenTo":${escaped(rewrittenTo)}`;
-    const traced = traceparent === undefined ? routed : `${routed},"traceparent":${escaped(traceparent)}`;
+    const routed =
+      rewrittenTo === undefined
+        ? line
+        : `${line},"rewrittenTo":${safeJson(isWhole ? rewrittenTo : redactPath(rewrittenTo))}`;
+    const traced = traceparent === undefined ? routed : `${routed},"traceparent":${safeJson(traceparent)}`;
     return headers.length === 0 ? `${traced}}` : `${traced}${headersOf(fields, headers)}}`;
   }
 
@@ -91,7 +97,7 @@ function headersOf(fields: Fields, names: readonly string[]): string {
   const lines = linesByName(fields);
   const logged = [...distinct].flatMap((name) => {
     const value = lines.get(name)?.join(', ');
-    return value === undefined ? [] : [`${escaped(name)}:${escaped(value)}`];
+    return value === undefined ? [] : [`${safeJson(name)}:${safeJson(value)}`];
   });
   return logged.length === 0 ? '' : `,"headers":{${logged.join(',')}}`;
 }
@@ -114,45 +120,11 @@ const isPlain = ({ requestId, clientIp, method, url, route, pool, backend, cache
 
 /** JSON-escapes each value, without the enclosing quotes. */
 function escapedTexts<T extends Record<string, string>>(texts: T): T {
-  const escapes = Object.entries(texts).map(([name, text]) => [name, escaped(text).slice(1, -1)]);
+  const escapes = Object.entries(texts).map(([name, text]) => [name, safeJson(text).slice(1, -1)]);
   return Object.fromEntries(escapes) as T;
 }
 
-/** JSON escapes control characters up to U+001F only, but a terminal interprets more. */
-const UNSAFE = /[\x7f-\x9f\p{Cf}\u2028\u2029]/gu;
-
-const escaped = (text: string): string =>
-  JSON.stringify(text).replaceAll(UNSAFE, (character) =>
-    character
-      .split('')
-      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
-      .join(''),
-  );
-
 const URL_PARTS = /^(\w+):\/\/([^/?#]*)([^#]*)/;
-
-/**
- * Removes query values, which are often personal data, except those of the listed names. `target` is a path or a full
- * URL.
- */
-export function redactQueryValues(target: string, loggedNames: readonly string[]): string {
-  const mark = target.indexOf('?');
-  if (mark === -1 || loggedNames.includes('*')) return target || '/';
-  const parts = target.slice(mark + 1).split('&');
-  const kept = parts.map((part) => {
-    const [name = ''] = part.split('=', 1);
-    return part.includes('=') && !isListed(loggedNames, decodeName(name)) ? `${name}=` : part;
-  });
-  return `${target.slice(0, mark) || '/'}?${kept.join('&')}`;
-}
-
-function decodeName(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll('+', ' '));
-  } catch {
-    return text;
-  }
-}
 
 /** Distinguishes access log lines from other console output. */
 export const isAccessLine = (line: string): boolean => line.startsWith('{"time":"');

@@ -21,13 +21,20 @@ export const notCachedCountsSchema = z.array(notCachedSchema).describe('The most
 const route = z.string().describe('Empty if no route matched; `(other)` beyond 500 routes.');
 const url = z.string().describe('Without query values other than those that `accessLog.query` lists.');
 
+export const endpointSchema = z
+  .string()
+  .optional()
+  .describe(
+    'If the path has ids: the URL with `{id}` for each. The counts cover all its URLs, and `url` is an example.',
+  );
+
 export const notCachedReportSchema = z.object({
   since: z.int().nullable().describe('When counting began, epoch ms; null if nothing was counted.'),
   routes: z.array(z.object({ route, reasons: notCachedCountsSchema })),
   urls: z.array(z.object({ route, url, reasons: notCachedCountsSchema })),
 });
 
-const requestLineSchema = z
+export const requestLineSchema = z
   .object({
     at: z.int().describe('When the response began, or its body broke off; epoch ms.'),
     id: z.string().nullable().describe('The request id, if the request needed one.'),
@@ -51,6 +58,7 @@ const urlTrafficSchema = z
   .object({
     route,
     url,
+    endpoint: endpointSchema,
     requests: z.int().describe('Those that went to a backend or failed. Cache hits are not counted.'),
     failed: z.int(),
     meanMs: z.number().describe('Latency until the response headers.'),
@@ -69,9 +77,25 @@ export const trafficSchema = z
           failed: z.int().describe('Requests with a 5xx response, or whose body broke off.'),
           p50Ms: z.number().nullable(),
           p99Ms: z.number().nullable(),
+          statuses: z
+            .record(z.string(), z.int())
+            .optional()
+            .describe('Responses by status class, such as `4xx`.'),
         }),
       )
       .describe('By failures, then by requests.'),
+    backends: z
+      .array(
+        z.object({
+          pool: z.string(),
+          backend: z.string(),
+          requests: z.int().describe('Including retries.'),
+          failed: z.int().describe('Those with no response, a 5xx response or a truncated body.'),
+          meanMs: z.number(),
+        }),
+      )
+      .optional()
+      .describe('By failures, then by requests; up to 100.'),
     failingUrls: z.array(urlTrafficSchema).describe('The most failures first.'),
     slowUrls: z.array(urlTrafficSchema).describe('The highest mean latency first.'),
     failures: z.array(requestLineSchema).describe('The latest failed requests, newest first.'),

@@ -2,7 +2,12 @@
 // isolates: events, traffic statistics, and the most requested URLs and cache tags.
 import * as z from 'zod';
 import { type Infer, readableTime } from './common.ts';
-import { notCachedCountsSchema, notCachedReportSchema } from './diagnostics.ts';
+import {
+  endpointSchema,
+  notCachedCountsSchema,
+  notCachedReportSchema,
+  requestLineSchema,
+} from './diagnostics.ts';
 
 const eventSchema = z
   .object({
@@ -21,6 +26,9 @@ export const eventsPageSchema = z.object({
   events: z.array(eventSchema),
   cursor: z.string().nullable(),
   partial: z.literal(true).optional().describe('The stored events are unavailable.'),
+  request: requestLineSchema
+    .optional()
+    .describe('With `requestId`: that request, while it is among the latest failures.'),
 });
 
 const countsSchema = z
@@ -109,6 +117,7 @@ export const statsSchema = z
         z.object({
           route: z.string(),
           url: z.string().nullable().describe('Null for the route as a whole.'),
+          endpoint: endpointSchema,
           requests: z.int(),
           failed: z.int(),
           since: z.int().describe('When counting began, epoch ms.'),

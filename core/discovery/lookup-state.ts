@@ -14,6 +14,8 @@ export const FIRST_LIST_MS = 8_000;
 const OUTAGE_MS_MIN = 5_000;
 /** The shortest time between two lookups that failing backends trigger. */
 const SPACING_MS = 1_000;
+/** The first of `skipped` if there are too many backends. */
+export const OVERFLOW = `all backends after the first ${DISCOVERED_MAX}`;
 const SKIPPED_MAX = 100;
 const ERROR_LENGTH_MAX = 500;
 
@@ -100,7 +102,7 @@ export function afterSuccess(
     const reason = isAfterOutage ? 'renewing' : unresolved.has(backend.id) ? 'lookup-failed' : 'omitted';
     return held(state, backend, reason, nowMs);
   });
-  const overflow = all.length > DISCOVERED_MAX ? [`all backends after the first ${DISCOVERED_MAX}`] : [];
+  const overflow = all.length > DISCOVERED_MAX ? [OVERFLOW] : [];
   const findings = {
     members: sortedOnce([...listed, ...kept].slice(0, DISCOVERED_MAX)),
     skipped: [...overflow, ...[...new Set(found.skipped)].sort()].slice(0, SKIPPED_MAX),

@@ -27,6 +27,7 @@ export const DETAIL_DEFAULTS = {
   cause: NO_REASON,
   clientIp: NO_REASON,
   detail: NO_REASON,
+  headers: '',
   kind: '',
   message: NO_REASON,
   path: '',
@@ -211,6 +212,10 @@ export const CATALOGUE = {
       `requests on route ${plain(subject)} are failing: ${plain(detail)}`,
     repeats: 'by-subject',
   },
+  'error-page-served': {
+    severity: 'info',
+    when: "clients got another 5xx page with a request id, such as one for an origin's error; `detail` is as for `request-failed`",
+  },
   'backend-ejected': {
     severity: 'warning',
     when: 'outlier detection ejected the backend in an isolate',
@@ -276,6 +281,20 @@ export const CATALOGUE = {
       `route ${plain(subject)} ignored CF-Connecting-IP from ${plain(peer)} and used ` +
       `${plain(clientIp)} as the client IP: if that is your proxy, add it to request.trustedProxies`,
     repeats: 'by-subject',
+  },
+  'forwarding-header-dropped': {
+    severity: 'warning',
+    when: 'a forwarding header from a trusted proxy was dropped, since `request.trustedHeaders` does not list it; the subject is the route',
+    message: ({ subject, headers, peer }: With<'headers' | 'peer'>) =>
+      `route ${plain(subject)} drops ${plain(headers)} from the trusted proxy ${plain(peer)}`,
+    isOptIn: true,
+    repeats: 'by-subject',
+    incident: {
+      subject: 'config',
+      todo: () =>
+        'If your proxy always sets or removes that header, list it in `request.trustedHeaders`. Otherwise a client may have ' +
+        'forged it: `request.removeHeaders` drops it without this warning',
+    },
   },
   'affinity-off': {
     severity: 'warning',

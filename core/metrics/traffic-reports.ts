@@ -4,8 +4,10 @@ import type { Explained } from '../api/explain.ts';
 import type { Stats } from '../api/telemetry.ts';
 import type { MissDiagnosis } from '../cache/diagnose-miss.ts';
 import { adviceFor } from '../cache/not-cached-reasons.ts';
+import { endpointOf } from '../http/url/endpoint.ts';
 import { quantileMs } from './duration-histogram.ts';
 import {
+  meanMsOf,
   notCachedOf,
   RANKINGS,
   type ReasonCount,
@@ -24,13 +26,14 @@ const requestsOf = ({ requests, failed }: Pick<UrlCounts, 'requests' | 'failed'>
   Math.max(requests, failed);
 
 function urlTrafficOf(counts: UrlCounts): UrlTraffic {
-  const { route, url, failed, maxMs } = counts;
+  const { route, url, endpoint, failed, maxMs } = counts;
   return {
     route,
     url,
+    ...(endpoint && { endpoint }),
     requests: requestsOf(counts),
     failed,
-    meanMs: Math.round(RANKINGS.meanMs(counts)),
+    meanMs: Math.round(meanMsOf(counts)),
     maxMs,
   };
 }
@@ -45,9 +48,14 @@ export function trafficReport({ since, summary }: RecentTraffic, limit: number):
         failed: counts.failed,
         p50Ms: quantileMs(counts.durations, 0.5),
         p99Ms: quantileMs(counts.durations, 0.99),
+        statuses: counts.statuses,
       }))
       .sort((a, b) => b.failed - a.failed || b.requests - a.requests),
-    failingUrls: summary.top(RANKINGS.failed, limit).map(urlTrafficOf),
+    backends: summary.backends.map((counts) => {
+      const { pool, backend, failed } = counts;
+      return { pool, backend, requests: requestsOf(counts), failed, meanMs: Math.round(meanMsOf(counts)) };
+    }),
+    failingUrls: summary.top(({ isGrouped, failed }) => (isGrouped ? 0 : failed), limit).map(urlTrafficOf),
     slowUrls: summary.top(RANKINGS.meanMs, limit).map(urlTrafficOf),
     failures: summary.failures.slice(0, limit),
   };
@@ -84,19 +92,30 @@ const STILL_FAILING_MS = 60_000;
 const URL_ERROR_RATIO_MAX = 0.25;
 const ROUTE_ERROR_RATIO_MAX = 0.05;
 
-/** The URLs and routes that keep failing. A route is left out if one of its URLs accounts for most of its failures. */
+/** The URLs, endpoints and routes that keep failing. A route is left out if one of its URLs accounts for most of its failures. */
 export function keepFailing({ since, summary }: RecentTraffic, nowMs: number): NonNullable<Stats['failing']> {
   if (since === null) return [];
   const above = (ratio: number) => (counts: Pick<UrlCounts, 'requests' | 'failed' | 'lastFailedAt'>) =>
     counts.failed >= FAILURES_MIN &&
     counts.failed > ratio * counts.requests &&
     Math.abs(nowMs - counts.lastFailedAt) <= STILL_FAILING_MS;
-  const urls = summary.urls.filter(above(URL_ERROR_RATIO_MAX));
+  const all = summary.urls.filter(above(URL_ERROR_RATIO_MAX));
+  const endpoints = new Set(all.map(({ route, endpoint }) => `${route} ${endpoint}`));
+  const urls = all.filter(
+    ({ route, url, isGrouped }) => !(isGrouped && endpoints.has(`${route} ${endpointOf(url)}`)),
+  );
   const routes = summary.routes
     .filter(above(ROUTE_ERROR_RATIO_MAX))
     .filter(({ route, failed }) => !urls.some((one) => one.route === route && 2 * one.failed > failed));
-  return [...routes.map((one) => ({ ...one, url: null })), ...urls]
+  return [...routes.map((one) => ({ ...one, url: null, endpoint: undefined })), ...urls]
     .sort((a, b) => b.failed - a.failed)
     .slice(0, FAILING_MAX)
-    .map((one) => ({ route: one.route, url: one.url, requests: requestsOf(one), failed: one.failed, since }));
+    .map((one) => ({
+      route: one.route,
+      url: one.url,
+      ...(one.endpoint && { endpoint: one.endpoint }),
+      requests: requestsOf(one),
+      failed: one.failed,
+      since,
+    }));
 }

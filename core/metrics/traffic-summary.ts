@@ -1,7 +1,8 @@
-// What failed, what was slow and what was not cached, by route and by URL, in bounded memory. An isolate fills a
-// summary for each telemetry batch, and the Telemetry object merges them. When there are too many URLs, only those that
-// lead a ranking are kept, so the counts of the others begin again.
+// What failed, what was slow and what was not cached, by route, backend and URL, in bounded memory. An isolate
+// fills a summary for each telemetry batch, and the Telemetry object merges them. When there are too many URLs, only those
+// that lead a ranking are kept, so the counts of the others begin again.
 import type { RequestLine } from '../api/diagnostics.ts';
+import { endpointOf } from '../http/url/endpoint.ts';
 import { OTHER } from './configured-names.ts';
 import { addDuration, addHistogram, type DurationHistogram } from './duration-histogram.ts';
 import { boundedName } from './heavy-hitters.ts';
@@ -24,19 +25,39 @@ interface Counts {
   reasons: ReasonCount[];
 }
 
+/** A URL with ids counts for its endpoint, and by itself too: one broken product page must not vanish among the others. */
 export interface UrlCounts extends Counts {
-  readonly url: string;
+  /** Of an endpoint: an example, if possible one that has failed. */
+  url: string;
+  /** Set if these are the counts of an endpoint. */
+  readonly endpoint?: string | undefined;
+  /** Set if an endpoint has these requests too. */
+  readonly isGrouped?: true | undefined;
   totalMs: number;
   maxMs: number;
 }
 
 export interface RouteCounts extends Counts {
   readonly durations: DurationHistogram;
+  /** By status class, such as "4xx". */
+  readonly statuses: Record<string, number>;
 }
 
-/** A summary as it is sent and stored. */
+export interface BackendCounts {
+  readonly pool: string;
+  readonly backend: string;
+  requests: number;
+  failed: number;
+  totalMs: number;
+}
+
+/** A summary as it is sent and stored. Version 0.3.0 has neither `statuses` nor `backends`. */
 export interface SummaryData {
-  readonly routes: readonly (Counts & { readonly durations: readonly (readonly [number, number])[] })[];
+  readonly routes: readonly (Counts & {
+    readonly durations: readonly (readonly [number, number])[];
+    readonly statuses?: RouteCounts['statuses'];
+  })[];
+  readonly backends?: readonly BackendCounts[];
   readonly urls: readonly UrlCounts[];
   /** The oldest first. */
   readonly failures: readonly RequestLine[];
@@ -44,6 +65,8 @@ export interface SummaryData {
 
 const ROUTES_MAX = 500;
 const URLS_MAX = 1_000;
+const BACKENDS_MAX = 2_000;
+const BACKENDS_KEPT = 100;
 /** The length of each ranking, and of the list of failures. */
 export const RANKED_MAX = 50;
 const URL_REASONS_MAX = 3;
@@ -53,17 +76,21 @@ const ROUTE_REASONS_MAX = 64;
 export const notCachedOf = ({ reasons }: Pick<Counts, 'reasons'>): number =>
   reasons.reduce((sum, { requests }) => sum + requests, 0);
 
+export const meanMsOf = ({ totalMs, requests }: Pick<UrlCounts, 'totalMs' | 'requests'>): number =>
+  totalMs / Math.max(1, requests);
+
 /** The total time keeps the request counts of busy URLs, so that their error ratios are right when they begin to fail. */
 export const RANKINGS = {
   failed: ({ failed }: UrlCounts) => failed,
-  meanMs: ({ totalMs, requests }: UrlCounts) => totalMs / Math.max(1, requests),
+  meanMs: (counts: UrlCounts) => (counts.isGrouped ? 0 : meanMsOf(counts)),
   totalMs: ({ totalMs }: UrlCounts) => totalMs,
   notCached: notCachedOf,
 } as const;
 
 export class TrafficSummary {
   readonly #routes = new Map<string, RouteCounts>();
-  /** Keyed by route and URL. */
+  readonly #backends = new Map<string, BackendCounts>();
+  /** Keyed by route, and URL or endpoint. */
   #urls = new Map<string, UrlCounts>();
   #failures: RequestLine[] = [];
 
@@ -79,29 +106,49 @@ export class TrafficSummary {
     return [...this.#urls.values()];
   }
 
+  /** Those with the most failures, and then the busiest. */
+  get backends(): BackendCounts[] {
+    return [...this.#backends.values()]
+      .sort((a, b) => b.failed - a.failed || b.requests - a.requests)
+      .slice(0, BACKENDS_KEPT);
+  }
+
   /** The newest first. */
   get failures(): RequestLine[] {
     return this.#failures.slice(-RANKED_MAX).reverse();
   }
 
   /** `durationsMs` is a sample of the `count` requests. */
-  addRouteRequests(route: string, count: number, durationsMs: readonly number[]): void {
+  addRouteRequests(route: string, status: string, count: number, durationsMs: readonly number[]): void {
     const counts = this.#routeCounts(route);
     counts.requests += count;
+    addStatuses(counts, { [`${status[0]}xx`]: count });
     for (const durationMs of durationsMs)
       addDuration(counts.durations, durationMs, count / durationsMs.length);
   }
 
+  addBackend({ pool, backend, requests, failed, totalMs }: BackendCounts): void {
+    const key = `${pool}/${backend}`;
+    const counts = this.#backends.get(key) ?? { pool, backend, requests: 0, failed: 0, totalMs: 0 };
+    if (this.#backends.size < BACKENDS_MAX) this.#backends.set(key, counts);
+    counts.requests += requests;
+    counts.failed += failed;
+    counts.totalMs += totalMs;
+  }
+
   /** O(1), amortized. */
   addUrlRequest(route: string, url: string, durationMs: number): void {
-    const counts = this.#urlCounts(route, url);
-    counts.requests++;
-    counts.totalMs += durationMs;
-    counts.maxMs = Math.max(counts.maxMs, durationMs);
+    for (const counts of this.#urlAndEndpoint(route, url)) {
+      counts.requests++;
+      counts.totalMs += durationMs;
+      counts.maxMs = Math.max(counts.maxMs, durationMs);
+    }
   }
 
   addFailure(line: RequestLine): void {
-    for (const counts of [this.#routeCounts(line.route), this.#urlCounts(line.route, line.url)]) {
+    const ofUrl = this.#urlAndEndpoint(line.route, line.url);
+    for (const counts of ofUrl) counts.url = boundedName(line.url);
+    for (const counts of [this.#routeCounts(line.route), ...ofUrl]) {
       counts.failed++;
       counts.lastFailedAt = line.at;
     }
@@ -110,7 +157,11 @@ export class TrafficSummary {
 
   addNotCached(route: string, url: string, count: ReasonCount): void {
     addReason(this.#routeCounts(route), count, ROUTE_REASONS_MAX);
-    addReason(this.#urlCounts(route, url), count, URL_REASONS_MAX);
+    addReason(
+      this.#urlCounts({ route, url, isGrouped: endpointOf(url) !== url || undefined }),
+      count,
+      URL_REASONS_MAX,
+    );
   }
 
   /** `other` must not be older than this summary. O(its size). */
@@ -119,9 +170,12 @@ export class TrafficSummary {
       const counts = this.#routeCounts(one.route);
       addCounts(counts, one, ROUTE_REASONS_MAX);
       addHistogram(counts.durations, one.durations);
+      addStatuses(counts, one.statuses ?? {});
     }
+    for (const one of other.backends ?? []) this.addBackend(one);
     for (const one of other.urls) {
-      const counts = this.#urlCounts(one.route, one.url);
+      const counts = this.#urlCounts(one);
+      if (one.failed > 0) counts.url = one.url;
       addCounts(counts, one, URL_REASONS_MAX);
       counts.totalMs += one.totalMs;
       counts.maxMs = Math.max(counts.maxMs, one.maxMs);
@@ -145,6 +199,7 @@ export class TrafficSummary {
         ...one,
         durations: [...one.durations].map(([bucket, weight]) => [bucket, rounded(weight)]),
       })),
+      backends: this.backends,
       urls: this.#leaders(RANKED_MAX),
       failures: this.#failures.slice(-RANKED_MAX),
     };
@@ -159,25 +214,60 @@ export class TrafficSummary {
     const route = this.#routes.size < ROUTES_MAX || this.#routes.has(name) ? name : OTHER;
     let counts = this.#routes.get(route);
     if (counts === undefined) {
-      counts = { route, requests: 0, failed: 0, lastFailedAt: 0, reasons: [], durations: new Map() };
+      counts = {
+        route,
+        requests: 0,
+        failed: 0,
+        lastFailedAt: 0,
+        reasons: [],
+        durations: new Map(),
+        statuses: {},
+      };
       this.#routes.set(route, counts);
     }
     return counts;
   }
 
-  #urlCounts(route: string, fullUrl: string): UrlCounts {
+  #urlAndEndpoint(route: string, url: string): UrlCounts[] {
+    const endpoint = endpointOf(url);
+    if (endpoint === url) return [this.#urlCounts({ route, url })];
+    return [this.#urlCounts({ route, url, isGrouped: true }), this.#urlCounts({ route, url, endpoint })];
+  }
+
+  #urlCounts({
+    route,
+    url: fullUrl,
+    endpoint,
+    isGrouped,
+  }: Pick<UrlCounts, 'route' | 'url' | 'endpoint' | 'isGrouped'>): UrlCounts {
     const url = boundedName(fullUrl);
-    const key = `${route} ${url}`;
+    // A client can request the endpoint's very text, so it has a key of another form.
+    const key = endpoint === undefined ? `${route} ${url}` : `${route}\n${endpoint}`;
     let counts = this.#urls.get(key);
     if (counts !== undefined) return counts;
     if (this.#urls.size >= URLS_MAX) {
       const kept = new Set(this.#leaders(2 * RANKED_MAX));
       this.#urls = new Map([...this.#urls].filter(([, one]) => kept.has(one)));
     }
-    counts = { route, url, requests: 0, failed: 0, lastFailedAt: 0, reasons: [], totalMs: 0, maxMs: 0 };
+    counts = {
+      route,
+      url,
+      endpoint,
+      isGrouped,
+      requests: 0,
+      failed: 0,
+      lastFailedAt: 0,
+      reasons: [],
+      totalMs: 0,
+      maxMs: 0,
+    };
     this.#urls.set(key, counts);
     return counts;
   }
+}
+
+function addStatuses({ statuses }: RouteCounts, added: RouteCounts['statuses']): void {
+  for (const [name, count] of Object.entries(added)) statuses[name] = (statuses[name] ?? 0) + count;
 }
 
 function addCounts(into: Counts, from: Counts, reasonsMax: number): void {

@@ -3,12 +3,14 @@
 
 import type { Status } from '../api/status.ts';
 import type { Backend, Pool } from '../config/schema/schema.ts';
+import { isDiscovered } from '../discovery/discovered-backends.ts';
 import { detailOf, type EventType, type StoredEvent } from '../events/event.ts';
 import { isInRotation } from '../in-rotation.ts';
 import { BINDING_ADVICE, bindingProblem } from '../origins/binding.ts';
 import { counted, listed, plain } from '../text/plain-text.ts';
 import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
+import { PoolAttempts } from './failing-backends.ts';
 import { type BackendSeen, newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
 
 /** The limit per pool. Further backends are only counted. */
@@ -29,6 +31,8 @@ interface BackendFault {
   readonly event: StoredEvent | null;
   /** Its latest failure is a timeout, so the server may well be running. */
   readonly isSlow?: boolean;
+  /** It fails far more often than its peers, so clients get errors whenever it is not ejected. */
+  readonly isOutlier?: boolean;
 }
 
 export interface PoolsReport {
@@ -46,9 +50,11 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
   for (const [name, pool] of Object.entries(config.pools)) {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
     const inRotation = pool.backends.filter(isInRotation);
+    const attempts = new PoolAttempts(name, pool, inputs.stats.type === 'known' ? inputs.stats.value : {});
     const faults = inRotation.flatMap((backend) => {
       const backendHealth = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
-      return faultOf(name, pool, backend, backendHealth, inputs) ?? [];
+      const fault = faultOf(name, pool, backend, backendHealth, inputs);
+      return outlierFault(name, backend, fault, attempts, inputs) ?? fault ?? [];
     });
     const unusable = faults.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: inRotation.length - unusable.length }]);
@@ -112,13 +118,64 @@ function faultOf(
   return { backend, type: 'failing', what, since: failed.at, event: failed, isSlow };
 }
 
-const isError = ({ type }: BackendFault): boolean => type === 'unbound' || type === 'unhealthy';
+/** `fault`: what is known of the backend otherwise. */
+function outlierFault(
+  pool: string,
+  backend: Backend,
+  fault: BackendFault | null,
+  attempts: PoolAttempts,
+  { events, nowMs }: StatusInputs,
+): BackendFault | null {
+  // A backend that is down or too slow has a more exact message.
+  if (fault !== null && fault.type !== 'failing' && (fault.type !== 'ejected' || fault.isSlow)) return null;
+  if (attempts.hasRecovered(backend.id, nowMs)) return null;
+  const subject = `${pool}/${backend.id}`;
+  const latest = (type: EventType, matches: (detail: ReturnType<typeof detailOf>) => boolean) =>
+    newestEvent(events, [type], (one) => one.subject === subject && matches(detailOf(one)));
+  // So has an outage, whose failures say nothing about the time after it.
+  const outageAt = Math.max(
+    latest('backend-ejected', ({ cause }) => cause === 'unreachable' || cause === 'consecutive-local-errors')
+      ?.at ?? 0,
+    latest('backend-healthy', ({ before }) => before === 'unhealthy')?.at ?? 0,
+  );
+  const compared = attempts.compare(backend.id, outageAt);
+  const event = latest(
+    'backend-ejected',
+    ({ cause, until }) => cause === 'success-rate' && until > nowMs - RECENT_MS,
+  );
+  if (compared === null && event === null) return null;
+  const type = fault?.type ?? 'failing';
+  const counts = compared
+    ? `: ${compared.own.failed} of ${compared.own.attempts} requests failed, against ${compared.peers.failed} of ${compared.peers.attempts}`
+    : '';
+  const what = `backend ${plain(subject)} fails far more often than its peers${type === 'ejected' ? ', and is ejected' : ''}${counts}`;
+  return { backend, type, what, since: compared?.since ?? event?.at ?? null, event, isOutlier: true };
+}
+
+const isError = ({ type, isOutlier = false }: BackendFault): boolean =>
+  isOutlier || type === 'unbound' || type === 'unhealthy';
 
 function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Commands): Problem {
   const { backend, type, what, since, event, isSlow } = fault;
   const severity = isError(fault) ? 'error' : 'warning';
   const location =
     backend.binding === undefined ? `at ${plain(backend.url)}` : `behind binding ${plain(backend.binding)}`;
+  const problem = {
+    severity,
+    subject: `${name}/${backend.id}`,
+    since,
+    what: sentence(what),
+    event: event?.id ?? null,
+  } as const;
+  if (type === 'unbound') return { ...problem, todo: `In the backend's \`binding\`, ${BINDING_ADVICE}` };
+  if (fault.isOutlier) {
+    const disable = commands.post(['pools', name, 'backends', backend.id, 'disable']);
+    const remove = isDiscovered(backend) ? '' : `. To take it out of the pool: ${disable}`;
+    return {
+      ...problem,
+      todo: `Check the log of the server ${location}. List its failed requests: ${commands.get('traffic')}${remove}`,
+    };
+  }
   const start = isSlow ? `The server ${location} ${SLOW_ADVICE}` : `Start or repair the server ${location}`;
   const todo = pool.health
     ? `${start}. If it is running, run the health check: ` +
@@ -126,14 +183,7 @@ function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Comm
       'it is healthy'
     : `${start}. Add an active health check, so that requests avoid a server that is down: ` +
       commands.patch(['pools', name], { health: { path: '/' } });
-  return {
-    severity,
-    subject: `${name}/${backend.id}`,
-    since,
-    what: sentence(what),
-    todo: type === 'unbound' ? `In the backend's \`binding\`, ${BINDING_ADVICE}` : todo,
-    event: event?.id ?? null,
-  };
+  return { ...problem, todo };
 }
 
 function checkPool(

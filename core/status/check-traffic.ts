@@ -73,11 +73,12 @@ export function checkTraffic(
 
 /** A checkout that always fails may be too small a share of the traffic for the error ratio to show it. */
 function keepsFailing(
-  { route, url, requests, failed, since }: NonNullable<StatsSeen['failing']>[number],
+  { route, url, endpoint, requests, failed, since }: NonNullable<StatsSeen['failing']>[number],
   nowMs: number,
   commands: Commands,
 ): Problem {
-  const where = url === null ? `on route ${plain(route)}` : `for ${plain(url)}`;
+  const name = endpoint === undefined ? url : `${endpoint}, such as ${url},`;
+  const where = name === null ? `on route ${plain(route)}` : `for ${plain(name)}`;
   const minutes = Math.max(1, Math.ceil((nowMs - since) / 60_000));
   return {
     severity: 'warning',

@@ -10,10 +10,24 @@ export function visible(text: string): string {
   return text.replaceAll(INVISIBLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }
 
+export const visibleLines = (text: string): string => text.replace(/[^\n]+/g, visible);
+
 /** Like `visible`, and truncates long texts. O(length kept). */
 export function plain(text: string): string {
   return visible(text.length > TEXT_MAX ? `${text.slice(0, TEXT_MAX)}…` : text);
 }
+
+/** JSON escapes control characters up to U+001F only, but a terminal interprets more. */
+const UNSAFE = /[\x7f-\x9f\p{Cf}\u2028\u2029]/gu;
+
+/** Like `JSON.stringify`, with those characters escaped too. */
+export const safeJson = (value: unknown): string =>
+  String(JSON.stringify(value)).replaceAll(UNSAFE, (character) =>
+    character
+      .split('')
+      .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+      .join(''),
+  );
 
 /** "a, b and c". For a long list, the first names and the number of the others. */
 export function listed(names: readonly string[], shownMax = 5): string {

@@ -169,6 +169,12 @@ export interface Counted {
   readonly alertsDropped?: number;
 }
 
+/** The events that list a request's id, and the request if it is among the latest failures. */
+export interface FoundRequest {
+  readonly events: StoredEvent[];
+  readonly request: RequestLine | undefined;
+}
+
 export interface AppendReply {
   /** How often the isolate should report, in ms. More often while a user watches the figures. */
   readonly everyMs: number;
@@ -195,6 +201,8 @@ export interface TelemetryRpc {
   incidents(): Promise<Incidents>;
   /** Newest first; `after` is a cursor from an earlier page. */
   events(after: string | null, limit: number): Promise<{ events: StoredEvent[]; cursor: string | null }>;
+  /** Version 0.3.0 lacks this. */
+  findRequest(id: string, limit: number): Promise<FoundRequest>;
   /** `after`: return only later seconds (epoch s). */
   stats(nowMs: number, after?: number): Promise<Stats>;
   counted(): Promise<Counted>;

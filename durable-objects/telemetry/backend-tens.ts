@@ -39,16 +39,22 @@ function backendIn(ten: BackendTens, item: Pick<BackendTen, 'pool' | 'backend'>)
   return known;
 }
 
+export const isBackendsTruncation = ({ backend, code }: TruncatedCount): boolean =>
+  backend !== '' && code !== 'cache-aborted' && code !== 'origin-changed';
+
+/** Refused and abandoned attempts are not the backend's failures. */
+export const failuresOf = ({ outcome, count }: AttemptCount): number =>
+  NO_FAILURES.has(outcome) ? 0 : count;
+
 export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
-  if (item.backend !== '' && item.code !== 'cache-aborted' && item.code !== 'origin-changed')
-    backendIn(ten, item).failed += item.count;
+  if (isBackendsTruncation(item)) backendIn(ten, item).failed += item.count;
 }
 
-/** Refused and abandoned attempts are not the backend's failures. O(sample). */
+/** O(sample). */
 export function countAttempts(ten: BackendTens, item: AttemptCount): void {
   const known = backendIn(ten, item);
   known.attempts += item.count;
-  if (!NO_FAILURES.has(item.outcome)) known.failed += item.count;
+  known.failed += failuresOf(item);
   const weight = item.count / item.durationsMs.length;
   for (const durationMs of item.durationsMs) addDuration(known.durations, durationMs, weight);
 }

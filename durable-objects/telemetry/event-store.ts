@@ -53,21 +53,28 @@ export class EventStore {
    */
   page(after: string | null, limit: number): { events: StoredEvent[]; cursor: string | null } {
     const before = after === null ? Number.MAX_SAFE_INTEGER : Number(after);
-    const rows = this.sql
-      .exec(
-        'SELECT id, at, type, subject, detail FROM events WHERE id < ? ORDER BY id DESC LIMIT ?',
-        before,
-        limit + 1,
-      )
-      .toArray();
-    const events = rows.slice(0, limit).map((row) => ({
-      id: Number(row.id),
-      at: Number(row.at),
-      type: String(row.type),
-      subject: String(row.subject),
-      detail: JSON.parse(String(row.detail)),
-    }));
+    const found = this.#select('id < ?', before, limit + 1);
+    const events = found.slice(0, limit);
     const last = events.at(-1);
-    return { events, cursor: rows.length > limit && last ? String(last.id) : null };
+    return { events, cursor: found.length > limit && last ? String(last.id) : null };
+  }
+
+  /** The events that list this request, newest first. It reads all events. */
+  ofRequest(requestId: string, limit: number): StoredEvent[] {
+    return this.#select("? IN (SELECT value FROM json_each(detail, '$.requestIds'))", requestId, limit);
+  }
+
+  #select(condition: string, value: string | number, limit: number): StoredEvent[] {
+    const query = `SELECT id, at, type, subject, detail FROM events WHERE ${condition} ORDER BY events.id DESC LIMIT ?`;
+    return this.sql
+      .exec(query, value, limit)
+      .toArray()
+      .map((row) => ({
+        id: Number(row.id),
+        at: Number(row.at),
+        type: String(row.type),
+        subject: String(row.subject),
+        detail: JSON.parse(String(row.detail)),
+      }));
   }
 }

@@ -1,10 +1,12 @@
-// Keeps the last hour's summaries of traffic by route and URL (core/metrics/traffic-summary.ts), in periods of five
+// Keeps the last hour's summaries of traffic by route, backend and URL (core/metrics/traffic-summary.ts), in periods of five
 // minutes. Written rows are billed, so the newest periods are stored in a row that each batch writes anyway
 // (second-ring.ts). A period that has ended gets a row of its own only when they have become too large to rewrite.
+import type { RequestLine } from '../../core/api/diagnostics.ts';
 import { CLOCK_TOLERANCE_MS } from '../../core/clock-steps.ts';
 import type { RecentTraffic } from '../../core/metrics/traffic-reports.ts';
 import { type SummaryData, TrafficSummary } from '../../core/metrics/traffic-summary.ts';
 import type { TelemetryBatch } from '../interfaces/telemetry.ts';
+import { failuresOf, isBackendsTruncation } from './backend-tens.ts';
 import { fitsRow } from './row-size.ts';
 
 const PERIOD_MINUTES = 5;
@@ -60,9 +62,16 @@ export class TrafficStore {
       if (stored !== null) this.#current.summary.merge(stored.data);
     }
     const { since, summary } = this.#current;
-    for (const { requests, traffic } of batches) {
-      for (const { route, count, durationsMs } of requests)
-        summary.addRouteRequests(route, count, durationsMs);
+    for (const { requests, attempts = [], truncated = [], traffic } of batches) {
+      for (const { route, status, count, durationsMs } of requests)
+        summary.addRouteRequests(route, status, count, durationsMs);
+      for (const one of attempts) {
+        const meanMs = one.durationsMs.reduce((sum, ms) => sum + ms, 0) / (one.durationsMs.length || 1);
+        const totalMs = Math.round(meanMs * one.count);
+        summary.addBackend({ ...one, requests: one.count, failed: failuresOf(one), totalMs });
+      }
+      for (const one of truncated.filter(isBackendsTruncation))
+        summary.addBackend({ ...one, requests: 0, failed: one.count, totalMs: 0 });
       if (traffic !== undefined) summary.merge(traffic);
     }
     const ended = this.#readCarried().periods.filter(
@@ -96,6 +105,13 @@ export class TrafficStore {
       summary.merge(period.data);
     }
     return { since, summary };
+  }
+
+  /** Each period keeps its own latest failures, so this finds more than `recent` lists. */
+  failure(id: string, nowMs: number): RequestLine | undefined {
+    return Array.from({ length: PERIODS }, (_, back) => this.#read(periodNumber(nowMs) - back))
+      .flatMap((period) => period?.data.failures ?? [])
+      .find((line) => line.id === id);
   }
 
   #readCarried(): { readonly periods: readonly Period[]; readonly text: string } {

@@ -146,7 +146,7 @@ const traffic = () => import('./traffic.ts');
 command<{ minutes: number; limit: number }>(
   program,
   'traffic',
-  'Shows errors and latency by route, the URLs that fail or are slow, and the latest failed requests.',
+  'Shows errors and latency by route and backend, the URLs that fail or are slow, and the latest failed requests.',
   async (api, output, flags) => (await traffic()).showTraffic(api, output, flags),
   (cmd) =>
     cmd
@@ -165,15 +165,20 @@ command<{ route?: string; status?: string; cache?: string }>(
       .option('--status <status>', 'such as 404 or 5xx; "failed" includes truncated responses')
       .option('--cache <result>', 'hit, miss, bypass, none, or a reason such as private'),
 );
-command<{ limit: number; follow?: boolean }>(
+command<{ limit: number; follow?: boolean; requestId?: string }>(
   program,
   'events',
   'Lists recent events, oldest first.',
-  async (api, output, { limit, follow = false }) =>
-    (await inspection()).showEvents(api, output, limit, follow),
+  async (api, output, { limit, follow = false, requestId }) => {
+    const { showEvents, showRequest } = await import('./events.ts');
+    return requestId === undefined
+      ? showEvents(api, output, limit, follow)
+      : showRequest(api, output, requestId);
+  },
   (cmd) =>
     cmd
       .option('--limit <n>', 'number of events', positiveInteger, 20)
+      .option('--request-id <id>', 'show why the request with this id, from an error page, failed')
       .option('--follow', 'keep printing new events; with --json, one value per line'),
 );
 command<{ method: string; header?: string[]; clientIp?: string }>(

@@ -1,10 +1,9 @@
-// The CLI's read-only commands: status, health, shards, events, stats, cache and explain. It also defines `Output` and
+// The CLI's read-only commands: status, health, shards, stats, cache and explain. It also defines `Output` and
 // `show`, by which all admin commands print either text or JSON.
 
 import type { Explained } from '../../core/api/explain.ts';
-import type { ApiEvent, Demand, Stats } from '../../core/api/telemetry.ts';
+import type { Demand, Stats } from '../../core/api/telemetry.ts';
 import { lookupProblem } from '../../core/discovery/lookup-problem.ts';
-import { definitionOf } from '../../core/events/event.ts';
 import {
   isEdgeResponse,
   passedOverRows,
@@ -13,8 +12,7 @@ import {
 } from '../../core/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/status/job-sentences.ts';
 import { type CliInvocation, statusText } from '../../core/status/status-text.ts';
-import { counted, plain } from '../../core/text/plain-text.ts';
-import { sleep } from '../../runtime/waiting.ts';
+import { counted, plain, safeJson } from '../../core/text/plain-text.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import type { Warn } from './connection.ts';
 import { explainedNotCached, notCachedParts } from './not-cached-text.ts';
@@ -29,7 +27,7 @@ export interface Output extends CliInvocation {
 
 /** Prints `value` as JSON or, without `--json`, as the human-readable `text`. */
 export function show<T>({ json, write }: Output, value: T, text: (value: T) => string): void {
-  write(json ? `${JSON.stringify(value)}\n` : text(value));
+  write(json ? `${safeJson(value)}\n` : text(value));
 }
 
 /** Returns false if the status reports an error. */
@@ -80,35 +78,6 @@ export async function showShards(api: ApiClient, output: Output): Promise<void> 
       ),
   );
 }
-
-const FOLLOW_EVERY_MS = 2_000;
-
-/** Oldest first, so that the newest stands above the prompt. With `follow` it never ends. */
-export async function showEvents(
-  api: ApiClient,
-  output: Output,
-  limit: number,
-  follow: boolean,
-): Promise<void> {
-  let last = 0;
-  let heldAt = 0;
-  for (;;) {
-    const { events } = await api.events({ limit: last === 0 ? limit : 200 });
-    const fresh = events.filter(({ id }) => id > last).sort((a, b) => a.id - b.id);
-    last = fresh.at(-1)?.id ?? last;
-    // Events that a full disk has kept from being stored have negative ids.
-    const held = events.filter(({ id, at }) => id < 0 && at > heldAt).reverse();
-    heldAt = held.at(-1)?.at ?? heldAt;
-    const all = [...fresh, ...held];
-    if (!follow) return show(output, { events: all }, () => all.map(lineOf).join(''));
-    for (const event of all) show(output, event, lineOf);
-    await sleep(FOLLOW_EVERY_MS);
-  }
-}
-
-/** An event that needs no attention has no message of its own. */
-const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
-  `${clockTime(at, Date.now())}  ${plain(words ?? `${subject}: ${definitionOf(type).when || type}`)}\n`;
 
 const MINUTE_SECONDS = 60;
 

@@ -15,24 +15,55 @@ export async function showTraffic(
   show(output, await api.traffic({ minutes, limit }), (traffic) => trafficText(traffic, Date.now()));
 }
 
+const STATUS_CLASSES = ['2xx', '3xx', '4xx', '5xx'];
+
 const routeName = (route: string): string => route || '(no route)';
 
-function trafficText({ since, routes, failingUrls, slowUrls, failures }: Traffic, nowMs: number): string {
+function trafficText(
+  { since, routes, backends = [], failingUrls, slowUrls, failures }: Traffic,
+  nowMs: number,
+): string {
   if (since === null) return 'No recent requests.\n';
   const failedCell = ({ failed, requests }: Pick<UrlTraffic, 'failed' | 'requests'>) =>
     failed === 0 ? 0 : `${failed} (${percent(failed / requests)})`;
   const urls = (head: string, all: readonly UrlTraffic[]) =>
     all.length > 0 &&
     table(
-      [head, 'route', 'requests', 'failed', 'mean ms', 'max ms'],
-      all.map((one) => [one.url, routeName(one.route), one.requests, failedCell(one), one.meanMs, one.maxMs]),
+      [
+        head,
+        'route',
+        'requests',
+        'failed',
+        'mean ms',
+        'max ms',
+        all.some((one) => one.endpoint) ? 'example' : '',
+      ],
+      all.map((one) => [
+        ...[
+          one.endpoint ?? one.url,
+          routeName(one.route),
+          one.requests,
+          failedCell(one),
+          one.meanMs,
+          one.maxMs,
+        ],
+        one.endpoint ? one.url : '',
+      ]),
     );
   return [
     `Since ${clockTime(since, nowMs)}\n`,
     table(
-      ['route', 'requests', 'failed', 'p50 ms', 'p99 ms'],
-      routes.map((one) => [routeName(one.route), one.requests, failedCell(one), one.p50Ms, one.p99Ms]),
+      ['route', 'requests', 'failed', 'p50 ms', 'p99 ms', ...STATUS_CLASSES],
+      routes.map((one) => [
+        ...[routeName(one.route), one.requests, failedCell(one), one.p50Ms, one.p99Ms],
+        ...STATUS_CLASSES.map((name) => one.statuses?.[name] ?? 0),
+      ]),
     ),
+    backends.length > 0 &&
+      table(
+        ['backend', 'requests', 'failed', 'mean ms'],
+        backends.map((one) => [`${one.pool}/${one.backend}`, one.requests, failedCell(one), one.meanMs]),
+      ),
     urls('failing URL', failingUrls),
     urls('slowest URL', slowUrls),
     failures.length > 0 && `latest failures\n${failures.map((line) => requestText(line, nowMs)).join('')}`,
@@ -41,8 +72,8 @@ function trafficText({ since, routes, failingUrls, slowUrls, failures }: Traffic
     .join('\n');
 }
 
-function requestText(line: RequestLine, nowMs: number): string {
-  const { at, status, method, url, durationMs, route, pool, backend, cache, notCached, error } = line;
+export function requestText(line: RequestLine, nowMs: number): string {
+  const { at, id, status, method, url, durationMs, route, pool, backend, cache, notCached, error } = line;
   const parts = [
     clockTime(at, nowMs),
     `${status} ${method} ${url}`,
@@ -51,6 +82,7 @@ function requestText(line: RequestLine, nowMs: number): string {
     backend !== '' && `backend=${pool}/${backend}`,
     cache !== 'none' && `cache=${cache}`,
     notCached !== null && `not-cached=${notCached}`,
+    error !== null && id !== null && `request=${id}`,
     error !== null && `${error.code}: ${error.detail}`,
   ];
   return `${parts.flatMap((part) => (part === false ? [] : plain(part))).join('  ')}\n`;

@@ -1,10 +1,11 @@
 // Origins misbehave in every way that the mock knows, and the status, statistics and metrics must agree with what the
 // clients saw.
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { HELD_UP_MS } from '../../core/load-balancing/attempts/fault.ts';
 import { seededRandom } from '../../core/random.ts';
 import { FAULTS, FRAMINGS } from '../../origin-mock/reply.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
+import { runAdmin } from '../support/admin-in-process.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
@@ -251,5 +252,111 @@ describe('failures', () => {
     // The control: the same stall is a failure if the client stays, and if it is not an event stream.
     await isHarmed(`${product.url}/proxied/page`);
     expect(await failuresAfter(product, 5)).toMatchObject({ stats: 1, metrics: 1, byRoute: { proxied: 1 } });
+  });
+});
+
+describe('a site with few failures', () => {
+  let product: Product;
+  const roundel = (...args: string[]) =>
+    runAdmin(...args, '--url', product.url, '--token', product.adminToken);
+  const problemsOf = async (subject: RegExp) =>
+    (await product.api.status()).problems.filter((problem) => subject.test(problem.subject));
+  const get = async (path: string, headers = {}) => (await fetch(product.url + path, { headers })).text();
+
+  beforeAll(async () => {
+    const gone = await closedUrl();
+    product = await startProduct({
+      world: 'plain',
+      mocks: 3,
+      config: (origins) => {
+        const backends = origins.map(({ url }, n) => ({ id: `b${n}`, url }));
+        const route = (id: string, pool = 'api') => ({ id, match: { paths: [`/${id}/*`] }, pool });
+        const request = {
+          trustedProxies: ['127.0.0.1'],
+          trustedHeaders: ['X-Forwarded-User'],
+          removeHeaders: ['X-Host'],
+        };
+        return {
+          pools: {
+            web: { backends, health: { path: '/up' }, strategy: { type: 'round-robin' } },
+            api: { backends },
+            dead: { backends: [{ id: 'gone', url: gone }] },
+          },
+          routes: [
+            { ...route('shop', 'web'), cache: { enabled: true } },
+            route('dead', 'dead'),
+            { ...route('paged'), errorPages: { '5xx': { body: '{id}', origin: true } } },
+            { ...route('proxied'), cache: { enabled: true }, request },
+            { ...route('sampled'), rewrite: { paths: ['/dead/{path.1}'] }, explain: { sampleRatio: 1 } },
+            { id: 'api', pool: 'api' },
+          ],
+        };
+      },
+    });
+    for (const [n, origin] of product.origins.entries()) {
+      if (n === 2) origin.script({ on: '/shop/page-*', answer: '500' });
+      origin.script(
+        { on: '/orders/*', answer: '500' },
+        { on: '/paged/*', answer: '500' },
+        { on: '/missing/*', answer: '404' },
+        { answer: page(200) },
+      );
+    }
+    // These hits keep the error ratio of the site below the limit of the status.
+    for (let i = 0; i < 20; i++) await Promise.all(Array.from({ length: 20 }, () => get('/shop/popular')));
+  });
+  afterAll(() => product.stop());
+
+  it('has its endpoint with ids named, and no backend blamed for it', async () => {
+    for (let i = 0; i < 9; i++) await Promise.all([get(`/orders/${4_711 + i}`), get(`/missing/${i}`)]);
+    expect(await problemsOf(/^traffic|^api/)).toMatchObject([
+      { severity: 'warning', what: expect.stringMatching(/^9 of 9 .*\/orders\/\{id\}.*\/orders\/4719/) },
+    ]);
+    const { routes, failingUrls } = await product.api.traffic();
+    expect(routes.find(({ route }) => route === 'api')?.statuses).toEqual({ '4xx': 9, '5xx': 9 });
+    expect(failingUrls).toMatchObject([{ endpoint: `${product.url}/orders/{id}`, failed: 9 }]);
+    expect((await roundel('traffic')).stdout).toMatch(/^\S+\/orders\/\{id\} .* \S+\/orders\/4719$/m);
+  });
+
+  it('has its one bad backend named and ejected, although that passes its health checks', async () => {
+    let failed = 0;
+    for (let i = 0; i < 45; i++) if (await isHarmed(`${product.url}/shop/page-${i}`)) failed++;
+    expect(failed).toSatisfy((count: number) => count >= 5 && count <= 7);
+    expect(await problemsOf(/^web/)).toMatchObject([{ severity: 'error', subject: 'web/b2' }]);
+    const { backends = [] } = await product.api.traffic();
+    expect(backends.filter((one) => one.pool === 'web' && one.failed > 0)).toMatchObject([
+      { backend: 'b2', failed },
+    ]);
+    expect((await roundel('traffic')).stdout).toMatch(new RegExp(`^web/b2 +\\d+ +${failed} `, 'm'));
+  });
+
+  it('finds the request of an error page by its id, also after many other failures', async () => {
+    const ids = [JSON.parse(await get('/dead/first')).requestId, await get('/paged/first')];
+    const find = async (n: number) => (await roundel('events', '--request-id', ids[n])).stdout;
+    const found = async () => [await find(0), await find(1)];
+    const matching = (...patterns: RegExp[]) => patterns.map((pattern) => expect.stringMatching(pattern));
+    expect(await found()).toEqual(matching(/dead\/first .*dead\/gone/, /paged\/first .*backend=api\/b/));
+    await Promise.all(Array.from({ length: 50 }, () => get('/orders/1')));
+    expect(await found()).toEqual(matching(/dead\/gone/, /api\/b\d.*500/));
+    expect((await roundel('events', '--request-id', ids[0].slice(0, -1))).status).toBe(1);
+  });
+
+  it("warns of a trusted proxy's header that it drops unasked", async () => {
+    await get('/proxied/a', { 'x-forwarded-user': 'a', 'x-host': 'a.test', 'x-forwarded-for': '192.0.2.1' });
+    await get('/shop/a', { 'x-forwarded-prefix': '/app' });
+    expect(await problemsOf(/^config/)).toEqual([]);
+    await get('/proxied/b', { 'x-forwarded-prefix': '/app' });
+    expect(await problemsOf(/^config/)).toMatchObject([
+      { what: expect.stringContaining('x-forwarded-prefix') },
+    ]);
+  });
+
+  it('shows no session id of a path in samples, events or traffic', async () => {
+    await get('/sampled/cart;jsessionid=SECRET');
+    const reports = [await product.api.traffic(), await product.api.explanations()].map((one) =>
+      JSON.stringify(one),
+    );
+    for (const report of reports) expect(report).toContain('/cart;jsessionid=');
+    expect(reports.join() + JSON.stringify(await product.api.events())).not.toContain('SECRET');
   });
 });

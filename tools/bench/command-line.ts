@@ -1,8 +1,9 @@
 // The command line of the labs and the replay. Results go to stdout; progress and warnings to stderr.
+
 import { existsSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
-import { visible } from '../../core/text/plain-text.ts';
+import { safeJson, visible, visibleLines } from '../../core/text/plain-text.ts';
 import { callersFolder } from '../../local/support/repository.ts';
 import { addChooseOptions, type ChooseFlags } from './choose/choose-options.ts';
 import { choosePlots } from './choose/choose-plots.ts';
@@ -65,11 +66,11 @@ function show({ json, html }: Flags, results: readonly NamedResult[]): void {
     for (const file of writeReport(resolve(folder, html), labs))
       progress(`written: ${relative(folder, file)}`);
   }
-  if (!json) process.stdout.write(results.map(({ table }) => `${table}\n`).join('\n'));
-  else if (results.length === 1) process.stdout.write(`${JSON.stringify(first?.report)}\n`);
+  if (!json) process.stdout.write(results.map(({ table }) => `${visibleLines(table)}\n`).join('\n'));
+  else if (results.length === 1) process.stdout.write(`${safeJson(first?.report)}\n`);
   else {
     const byName = results.map(({ name, report }) => [name, report] as const);
-    process.stdout.write(`${JSON.stringify(Object.fromEntries(byName))}\n`);
+    process.stdout.write(`${safeJson(Object.fromEntries(byName))}\n`);
   }
 }
 
@@ -155,7 +156,7 @@ export async function runBench(name: string, labs: Labs, args: readonly string[]
     await programOf(name, labs).parseAsync(args, { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return;
-    if (error instanceof InputError) progress(`error: ${error.message}`);
+    if (error instanceof InputError) progress(`error: ${visibleLines(error.message)}`);
     else if (!(error instanceof CommanderError)) throw error;
     const code = error instanceof InputError ? 'failed' : 'usage';
     const message = error.message.replace(/^error: /, '');

@@ -161,7 +161,7 @@ export class ApiClient<R extends Reply = Response> {
     this.json<Traffic>('/v1/traffic', { query });
   readonly tail = (query: TailFilter & { after?: string | undefined }) =>
     this.json<Tail>('/v1/tail', { query: { ...query } });
-  readonly events = (query: { limit?: number; after?: string | null } = {}) =>
+  readonly events = (query: { limit?: number; after?: string | null; requestId?: string } = {}) =>
     this.json<EventsPage>('/v1/events', { query });
   readonly metrics = () => this.text('/metrics');
   /** `receiver`: an index in `alerts`. Default: all. */

@@ -9,6 +9,7 @@ import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets
 import type { EventRecord } from '../../core/events/event.ts';
 import { isListed } from '../../core/glob.ts';
 import { decodedOnce } from '../../core/http/named-values.ts';
+import { redactPathsIn } from '../../core/text/redact-url.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 
@@ -31,7 +32,7 @@ const QUERY = /\?\S+?(?=\): |\s|$)/g;
 export function visibleDiagnostics<T>({ role }: CallerWithRole, diagnostics: T): T {
   if (role === 'admin') return diagnostics;
   return mapStrings(diagnostics, (text) =>
-    text.replace(FAILED_EXPECTATION, `$1 ${REDACTED}`).replace(QUERY, `?${REDACTED}`),
+    redactPathsIn(text).replace(FAILED_EXPECTATION, `$1 ${REDACTED}`).replace(QUERY, `?${REDACTED}`),
   );
 }
 

@@ -8,11 +8,12 @@ import { forward } from './cache/forward.ts';
 import { invalidate } from './cache/invalidate.ts';
 import { holdLease } from './cache/lease.ts';
 import { store, storeRevalidated } from './cache/store.ts';
-import { reportIgnoredAddress } from './request/report-address.ts';
+import { reportDroppedHeaders, reportIgnoredAddress } from './request/report-address.ts';
 import type { MissHandler } from './slices/sliced-request.ts';
 
 export const serveFromOrigin: MissHandler = async (ctx, cached, slicing) => {
   reportIgnoredAddress(ctx);
+  reportDroppedHeaders(ctx);
   const stopRenewing = holdLease(ctx, cached);
   try {
     const pool = await selectPool(ctx);

@@ -228,9 +228,13 @@ export class TelemetryRecorder {
     this.#ensureLeader(executionCtx, at);
   }
 
-  /** Recorded as an event `request-failed`, which failures with the same cause share. */
-  failure({ at, id, route, code, detail }: FailedRequest, executionCtx: Background): void {
-    const cause = `${route}\n${code}\n${detail}`;
+  /** Recorded as an event, which failures with the same cause share. */
+  failure(
+    { at, id, route, code, detail }: FailedRequest,
+    executionCtx: Background,
+    type: 'request-failed' | 'error-page-served' = 'request-failed',
+  ): void {
+    const cause = `${type}\n${route}\n${code}\n${detail}`;
     const known = this.#failures.get(cause);
     if (known !== undefined && known.length < FAILED_IDS_MAX) {
       known.push(id);
@@ -239,7 +243,7 @@ export class TelemetryRecorder {
     const requestIds = [id];
     this.#failures.set(cause, requestIds);
     const eventDetail = { code, detail: detail.slice(0, FAILED_DETAIL_CHARACTERS_MAX), requestIds };
-    this.event({ at, type: 'request-failed', subject: route, detail: eventDetail }, executionCtx);
+    this.event({ at, type, subject: route, detail: eventDetail }, executionCtx);
   }
 
   /** Counts an operation that a request sent to a shard. It is flushed with the other counts, or after `scheduleFlush`. */

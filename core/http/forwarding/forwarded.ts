@@ -7,7 +7,7 @@ import { withoutHopByHop } from '../hop-by-hop.ts';
 import { canonicalIp, withoutPort } from '../ip.ts';
 import { hostnameOf } from '../url/target.ts';
 import { anyName, asOriginReads } from './header-names.ts';
-import { type Arrival, type Visitor, visitorOf } from './visitor.ts';
+import { type Arrival, forwardedHostsOf, type Visitor, visitorOf } from './visitor.ts';
 
 /** Some origins serve the host or path in these instead of the request's, which the route's rules were checked with. */
 const URL_OVERRIDES = new Set([
@@ -128,6 +128,18 @@ export function forwardedFields(received: Fields, arrival: Arrival & ClaimRules)
       ? withoutHopByHop(received).filter(([name]) => !isCached && isHarmlessUncached(asOriginReads(name)))
       : received.filter((line) => isClaim(line[0]) && isKeptFromProxy(line));
   return [...kept, ...rebuiltFields(visitor, isOnCloudflare, isTrusted('x-real-ip'))];
+}
+
+/** The claims of a trusted proxy that the origin has not got in `sent`, but would if `trustedHeaders` listed them. */
+export function droppedClaims(received: Fields, sent: Fields, host: string): Fields {
+  const hostname = hostnameOf(host);
+  return received.filter((line) => {
+    const [name] = line;
+    if (name === 'x-forwarded-host')
+      return !forwardedHostsOf([line]).some((one) => hostnameOf(one) === hostname);
+    if (REBUILT.has(name) || CLIENT_ADDRESSES.has(name) || !isClaim(name)) return false;
+    return name === asOriginReads(name) && !sent.some(([other]) => other === name);
+  });
 }
 
 /**

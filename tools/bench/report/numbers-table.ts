@@ -1,5 +1,6 @@
 // What the text reports share: the table style, the figures with their goals, and a description of the run.
 import Table from 'cli-table3';
+import { visibleLines } from '../../../core/text/plain-text.ts';
 import { type Environment, wasBusy } from './environment.ts';
 import { figureText, type NumberRow } from './number-row.ts';
 
@@ -16,7 +17,7 @@ export function tableOf(head: readonly string[], rows: readonly (readonly string
     ...PLAIN,
     colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
   });
-  table.push(...rows.map((row) => [...row]));
+  table.push(...rows.map((row) => row.map(visibleLines)));
   return table.toString();
 }
 

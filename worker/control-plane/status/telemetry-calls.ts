@@ -7,7 +7,7 @@ import { detailOf, isProblemEvent, messageOf, type StoredEvent } from '../../../
 import { callTelemetry } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
-import { visibleEvents, visibleStats } from '../../api/redaction.ts';
+import { visibleEvents, visibleStats, visibleTraffic } from '../../api/redaction.ts';
 import { hostStateOf } from '../host/host-state.ts';
 
 const PAGE_DEFAULT = 100;
@@ -26,6 +26,11 @@ const eventsQuery = z.strictObject({
     .refine((limit) => limit <= PAGE_MAX, `must be an integer from 1 to ${PAGE_MAX}`)
     .optional()
     .meta({ description: `1–${PAGE_MAX}, default ${PAGE_DEFAULT}.` }),
+  requestId: z
+    .string()
+    .regex(/^[\w-]{1,100}$/, 'must be the request id of an error page')
+    .optional()
+    .meta({ description: 'Only the events that list this failed request, on one page.' }),
 });
 
 const statsQuery = z.strictObject({
@@ -52,6 +57,14 @@ interface StoredPage {
   readonly events: readonly StoredEvent[];
   readonly cursor: string | null;
   readonly partial?: true;
+}
+
+async function pageOfRequest(call: Call<unknown, unknown>, id: string, limit: number) {
+  const { events, request } = await callTelemetry(call, 'find the request', async (telemetry) => {
+    await call.edge.telemetry.flush();
+    return telemetry.findRequest(id, limit);
+  });
+  return { events, cursor: null, ...(request && { request: await visibleTraffic(call, request) }) };
 }
 
 /** The first page includes the supervisor's events that only this edge's memory holds. */
@@ -88,8 +101,10 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
       },
     },
     async handle(call) {
-      const { after, limit } = call.query;
-      const { events, ...page } = await eventsPage(call, after ?? null, limit ?? PAGE_DEFAULT);
+      const { after = null, limit = PAGE_DEFAULT, requestId } = call.query;
+      const { events, ...page } = await (requestId
+        ? pageOfRequest(call, requestId, limit)
+        : eventsPage(call, after, limit));
       followConfig(call, events);
       // Events are stored in the order in which they arrive, which differs a little from the order in which they
       // happened.

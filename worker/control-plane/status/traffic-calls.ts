@@ -27,7 +27,7 @@ const trafficQuery = z.strictObject({
   minutes: integerUpTo(60, `How far to look back at least. 1–60, default ${MINUTES_DEFAULT}.`),
   limit: integerUpTo(
     RANKED_MAX,
-    `Length of each list but \`routes\`. 1–${RANKED_MAX}, default ${LIMIT_DEFAULT}.`,
+    `Length of each list of URLs or requests. 1–${RANKED_MAX}, default ${LIMIT_DEFAULT}.`,
   ),
 });
 
@@ -67,7 +67,8 @@ export const TRAFFIC_CALLS: readonly Operation[] = [
     method: 'GET',
     path: '/v1/traffic',
     allowed: ['read'],
-    summary: 'Errors and latency by route, the URLs that fail or are slow, and the latest failed requests.',
+    summary:
+      'Errors and latency by route and backend, the URLs that fail or are slow, and the latest failed requests.',
     query: trafficQuery,
     responses: { 200: { description: 'Up to ten seconds behind.', schema: trafficSchema } },
     async handle(call) {

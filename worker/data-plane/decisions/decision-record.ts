@@ -8,6 +8,7 @@ import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import { notCachedRequest } from '../../../core/metrics/traffic-reports.ts';
+import { redactPathsIn } from '../../../core/text/redact-url.ts';
 import type { KeptExplanation } from '../../../durable-objects/interfaces/telemetry.ts';
 import type { EdgeSnapshot } from '../../isolate/edge-snapshot.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -192,7 +193,11 @@ export class DecisionRecord implements ChoiceRecord {
       ...(notCached && { notCached: notCachedRequest(notCached, endedAt) }),
       tookMs: endedAt - this.#startedAt,
     };
-    return { id, source, route: this.#explained.route, text: JSON.stringify(explanation) };
+    // The path also appears in the cache key, rewrites, redirects and the reasons of rules.
+    const text = JSON.stringify(explanation, (_, value) =>
+      source === 'sample' && typeof value === 'string' ? redactPathsIn(value) : value,
+    );
+    return { id, source, route: this.#explained.route, text };
   }
 
   /**

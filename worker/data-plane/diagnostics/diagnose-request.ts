@@ -4,6 +4,7 @@ import type { RequestLine } from '../../../core/api/diagnostics.ts';
 import { diagnoseMiss, type MissSeen } from '../../../core/cache/diagnose-miss.ts';
 import { urlNameOf } from '../../../core/metrics/url-name.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
+import { redactPathsIn } from '../../../core/text/redact-url.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { Truncation } from '../bodies/download.ts';
 import type { EdgeError } from '../request/edge-error.ts';
@@ -33,7 +34,10 @@ export function diagnoseRequest(seen: Diagnosed, status: number, error: EdgeErro
   if (diagnostics.tail.wantsRequests) diagnostics.tail.add(line, isFailed);
 }
 
-function causeOfStatus({ attempts, cache }: RequestState, status: number): NonNullable<RequestLine['error']> {
+export function causeOfStatus(
+  { attempts, cache }: RequestState,
+  status: number,
+): NonNullable<RequestLine['error']> {
   if (attempts > 0) return { code: 'origin-error', detail: `The backend responded with status ${status}` };
   if (cache === 'none')
     return { code: 'fixed-response', detail: `The route's fixed response has status ${status}` };
@@ -105,7 +109,7 @@ function lineOf(
     // A detail may quote the URL.
     error: error && {
       code: error.code,
-      detail: error.detail.slice(0, DETAIL_CHARACTERS_MAX).replace(/\?\S+/g, '?…'),
+      detail: redactPathsIn(error.detail.slice(0, DETAIL_CHARACTERS_MAX)).replace(/\?\S+/g, '?…'),
     },
   };
 }

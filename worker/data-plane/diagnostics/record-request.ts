@@ -3,7 +3,7 @@ import { addExplainIdHeader } from '../decisions/start-explanation.ts';
 import { type EdgeError, isOperatorOnly } from '../request/edge-error.ts';
 import { type IncomingRequest, requestIdOf } from '../request/request-context.ts';
 import type { HandlerResult } from '../request/stage.ts';
-import { diagnoseRequest } from './diagnose-request.ts';
+import { causeOfStatus, diagnoseRequest } from './diagnose-request.ts';
 import { logRequest } from './log-request.ts';
 
 /** The status by which nginx counts a request that its client has aborted or held up. It is not sent. */
@@ -21,6 +21,18 @@ export function recordRequest(
   const status = isClientFault ? CLIENT_CLOSED_REQUEST : response.status;
   const ownError = result instanceof Response || isClientFault ? null : result;
   if (ownError !== null) reportError(incoming, route, ownError, endedAt);
+  else if (status >= 500 && ctx?.route.errorPages && state.id !== null) {
+    // The page may show the id, and the list of the latest failures is short.
+    const { code, detail } = causeOfStatus(state, status);
+    const failed = {
+      at: endedAt,
+      id: state.id,
+      route,
+      code,
+      detail: backend ? `${pool}/${backend}: ${detail}` : detail,
+    };
+    edge.telemetry.failure(failed, executionCtx, 'error-page-served');
+  }
   // The operator must learn of a failure that a fallback page hides from the client.
   const replaced = rewritten?.replacedError ?? null;
   if (rewritten && replaced) reportError(incoming, rewritten.plan.first.route.id, replaced, endedAt);
@@ -43,6 +55,9 @@ function reportError(
   at: number,
 ): void {
   edge.telemetry.measure('refusals', code, at - startedAt);
-  if (isOperatorOnly(code) || code === 'secret-unavailable')
-    edge.telemetry.failure({ at, id: requestIdOf(edge, state), route, code, detail }, executionCtx);
+  const isAlert = isOperatorOnly(code) || code === 'secret-unavailable';
+  // Other errors state their cause on the page, and events for shed requests would add to the load.
+  if (!isAlert && code !== 'internal') return;
+  const failed = { at, id: requestIdOf(edge, state), route, code, detail };
+  edge.telemetry.failure(failed, executionCtx, isAlert ? 'request-failed' : 'error-page-served');
 }

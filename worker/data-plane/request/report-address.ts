@@ -1,6 +1,10 @@
-// Records an event for the operator when a CF-Connecting-IP header is ignored because its sender is not a trusted
-// proxy. That hints at a misconfiguration, in which all clients share that proxy's address.
+// Records an event for the operator when what a proxy says of a request is ignored, which hints at a misconfiguration:
+// CF-Connecting-IP from a sender that is not a trusted proxy, or a forwarding header that is not in `trustedHeaders`.
+import type { Route } from '../../../core/config/schema/schema.ts';
+import { applyChanges } from '../../../core/http/forwarding/forward-fields.ts';
+import { droppedClaims } from '../../../core/http/forwarding/forwarded.ts';
 import { canonicalIp } from '../../../core/http/ip.ts';
+import { listed } from '../../../core/text/plain-text.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { RequestContext } from './request-context.ts';
 
@@ -19,4 +23,21 @@ export function reportIgnoredAddress(ctx: RequestContext): void {
   reportedAt.set(edge.identity, at);
   const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };
   edge.telemetry.event({ at, type: 'client-address-ignored', subject: route.id, detail }, executionCtx);
+}
+
+const droppedAt = new WeakMap<Route, number>();
+
+/** Call for a request that goes to an origin. */
+export function reportDroppedHeaders(ctx: RequestContext): void {
+  const { edge, executionCtx, route, startedAt: at } = ctx;
+  // The status shows an event for a minute, so the next one must come sooner.
+  if (route.request.trustedProxies.length === 0 || at - (droppedAt.get(route) ?? 0) < EVERY_MS / 2) return;
+  const dropped = droppedClaims(ctx.received, ctx.fields, ctx.target.host);
+  if (dropped.length === 0 || ctx.visitor.proxy === null) return;
+  // What the route removes or replaces is no loss.
+  const lost = applyChanges(dropped, ctx.changes).filter((line) => dropped.includes(line));
+  if (lost.length === 0) return;
+  droppedAt.set(route, at);
+  const detail = { headers: listed([...new Set(lost.map(([name]) => name))]), peer: ctx.visitor.proxy.ip };
+  edge.telemetry.event({ at, type: 'forwarding-header-dropped', subject: route.id, detail }, executionCtx);
 }

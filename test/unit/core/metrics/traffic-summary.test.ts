@@ -8,7 +8,7 @@ import { seededRandom } from '../../../../core/random.ts';
 const NOW = 1_800_000_000_000;
 
 function add(summary: TrafficSummary, url: string, { route = 'all', ms = 10, status = 200, at = NOW } = {}) {
-  summary.addRouteRequests(route, 1, [ms]);
+  summary.addRouteRequests(route, String(status), 1, [ms]);
   summary.addUrlRequest(route, url, ms);
   if (status >= 500) summary.addFailure({ at, route, url, status } as RequestLine);
 }
@@ -27,7 +27,7 @@ describe('a traffic summary', () => {
     for (let batch = 0; batch < 5; batch++) {
       const one = new TrafficSummary();
       for (let i = 0; i < 5_000; i++) {
-        const url = `/crawled/${batch}/${i}`;
+        const url = `/crawled/v${batch}/v${i}`;
         add(one, url, { ms: 100 * random.next(), status: random.next() < 0.02 ? 500 : 200 });
         one.addNotCached('all', url, reason('no-freshness'));
         if (i % 100 === 0) add(one, '/pay', { status: 500 });
@@ -82,7 +82,26 @@ describe('what keeps failing', () => {
 
   it('is a URL, or else its route, above their error ratios', () => {
     expect([14, 15, 95].map((successes) => failing(() => '/pay', successes))).toEqual([['/pay'], [null], []]);
-    expect(failing((i) => `/order/${i}`, 0)).toEqual([null]);
+    expect(failing((i) => `/order/v${i}`, 0)).toEqual([null]);
+  });
+
+  it('is an endpoint with ids, or the one URL of it that fails', () => {
+    const [one, all] = [new TrafficSummary(), new TrafficSummary()];
+    for (let i = 0; i < 2_000; i++) add(one, `/products/${i % 400}`, { status: i % 400 === 7 ? 500 : 200 });
+    for (let i = 0; i < 6; i++) add(one, `/orders/${i}`, { status: 500 });
+    add(one, '/orders/99');
+    all.merge(JSON.parse(JSON.stringify(one.data())));
+    const recent = { since: NOW, summary: all };
+    expect(keepFailing(recent, NOW).map(({ url, endpoint }) => [url, endpoint])).toEqual([
+      ['/orders/5', '/orders/{id}'],
+      ['/products/7', undefined],
+    ]);
+    const { failingUrls, slowUrls } = trafficReport(recent, 10);
+    expect(failingUrls).toMatchObject([
+      { endpoint: '/orders/{id}', requests: 7, failed: 6 },
+      { endpoint: '/products/{id}', url: '/products/7', requests: 2_000, failed: 5 },
+    ]);
+    expect(slowUrls).toHaveLength(2);
   });
 
   it('has failed within the last minute, also after a clock correction', () => {

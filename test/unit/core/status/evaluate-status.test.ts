@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ShardReplica } from '../../../../core/api/status.ts';
 import type { ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { OVERFLOW } from '../../../../core/discovery/lookup-state.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
 import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
@@ -505,4 +506,57 @@ it('reports the evictions of all shards as one warning, with their namespaces', 
   });
   const what = expect.stringMatching(/42 keys.*shard-0.*shard-1.*sessions.*pages/);
   expect(status({ incidents }).problems).toMatchObject([{ severity: 'warning', subject: 'evictions', what }]);
+});
+
+describe('a backend that fails far more often than its peers', () => {
+  /** Ten requests a minute, of which `a` fails all, until `untilS` seconds ago. */
+  const tensOf = (untilS = 0, peersFailed = 0) =>
+    [120, 100, 80, 60, 40, 20].map((agoS) => ({
+      second: NOW / 1_000 - agoS - untilS,
+      backends: { web: { a: ten(1), b: ten(peersFailed), c: ten(0) } },
+    }));
+  const ten = (failed: number) => ({ attempts: 1, failed, p50Ms: 1, p99Ms: 1 });
+  const named = (more: object, change: Partial<StatusInputs> = {}) =>
+    status({ stats: known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, ...more }), ...change })
+      .problems.filter(({ severity }) => severity === 'error')
+      .map(({ subject }) => subject);
+  const served = { second: NOW / 1_000 - 10, backends: { web: { a: ten(0) } } };
+  const sticky = poolsOf({ ...document, pools: { web: { backends, strategy: { type: 'rendezvous' } } } });
+
+  it('is an error though no isolate has ejected it, until it serves again', () => {
+    expect(named({ tens: tensOf() })).toEqual(['web/a']);
+    expect(named({ tens: tensOf(100) })).toEqual(['web/a']);
+    expect(named({ tens: [...tensOf(100), served] })).toEqual([]);
+    expect(named({ tens: tensOf(0, 1) })).toEqual([]);
+  });
+
+  it('is not named for a URL that always fails, or for an outage that is over', () => {
+    const failing = [{ route: 'all', url: '/pay', requests: 6, failed: 6, since: NOW }];
+    expect(named({ tens: tensOf(), failing })).toEqual([]);
+    const events = known([event(1, 'backend-healthy', 'web/a', { before: 'unhealthy' })]);
+    expect(named({ tens: tensOf() }, { events })).toEqual([]);
+  });
+
+  it('needs an ejection, or no success at all, if requests are hashed', () => {
+    const tens = [...tensOf(), ...tensOf(), served];
+    const events = known([
+      event(1, 'backend-ejected', 'web/a', { cause: 'success-rate', until: NOW - 1_000 }),
+    ]);
+    expect([named({ tens }), named({ tens }, { pools: sticky })]).toEqual([['web/a'], []]);
+    expect(named({ tens }, { pools: sticky, events })).toEqual(['web/a']);
+    expect(named({ tens: tensOf() }, { pools: sticky })).toEqual(['web/a']);
+  });
+});
+
+it('warns of discovered backends beyond the limit', () => {
+  const problemsWith = (skipped: string) => {
+    const seen = poolsOf(document);
+    if (seen.type === 'silent') throw new Error(seen.why);
+    const discovery = { lastSuccessAt: NOW, emptySince: null, lastError: null, skipped: [skipped] };
+    return status({ pools: known({ ...seen.value, pools: { web: { backends: {}, discovery } } }) }).problems;
+  };
+  expect([problemsWith(OVERFLOW), problemsWith('a key')]).toMatchObject([
+    [{ severity: 'warning', subject: 'web' }],
+    [],
+  ]);
 });

@@ -11,7 +11,7 @@ import { describeEnvironment } from '../../../../tools/bench/report/environment.
 import { goalsPlot } from '../../../../tools/bench/report/goals-plot.ts';
 import { htmlReport } from '../../../../tools/bench/report/html-report.ts';
 import { row } from '../../../../tools/bench/report/number-row.ts';
-import { environmentText } from '../../../../tools/bench/report/numbers-table.ts';
+import { environmentText, tableOf } from '../../../../tools/bench/report/numbers-table.ts';
 import type { DotPlot, LinePlot } from '../../../../tools/bench/report/plot.ts';
 import { scaleOf, tickText } from '../../../../tools/bench/report/scale.ts';
 import { SERIES_STYLES } from '../../../../tools/bench/report/series-styles.ts';
@@ -282,4 +282,8 @@ describe('npm run bench -- … --html', { tags: 'slow' }, () => {
     expect(stdout).toContain('--html <file>');
     for (const workload of LABS[lab]?.workloads ?? []) expect(stdout).toContain(workload.slice(0, 20));
   });
+});
+
+it("shows the escape sequences in a table's cell as text", () => {
+  expect(tableOf(['key'], [['marker\x1b[2J']])).toContain('marker\\u{1b}[2J');
 });

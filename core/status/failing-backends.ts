@@ -1,0 +1,65 @@
+// Finds the backends of a pool that fail far more often than their peers, from the attempts of all isolates. Each isolate
+// may see too few of them to eject a backend, and an ejection ends while the backend still fails.
+import type { Pool } from '../config/schema/schema.ts';
+import { HASHING } from '../config/schema/strategy-types.ts';
+import { type Attempts, isFarWorse } from '../load-balancing/health/far-worse.ts';
+import type { StatsSeen } from './status-inputs.ts';
+
+export interface Comparison {
+  readonly own: Attempts;
+  readonly peers: Attempts;
+  /** Epoch ms. */
+  readonly since: number;
+}
+
+const NONE: Attempts = { attempts: 0, failed: 0 };
+/** A backend that serves requests has recovered after this long without a failure. */
+const RECOVERED_MS = 60_000;
+
+const plus = (a: Attempts, b: Attempts, sign = 1): Attempts => ({
+  attempts: a.attempts + sign * b.attempts,
+  failed: a.failed + sign * b.failed,
+});
+
+export class PoolAttempts {
+  /** The newest first. */
+  readonly #tens: { readonly at: number; readonly byId: Map<string, Attempts>; readonly all: Attempts }[];
+  readonly #isSticky: boolean;
+  /** The most failures of a URL that fails nearly always, and so on every backend. */
+  readonly #ofBrokenUrl: number;
+
+  constructor(name: string, { strategy, affinity }: Pool, { tens = [], failing = [] }: Partial<StatsSeen>) {
+    this.#tens = tens.toReversed().map(({ second, backends }) => {
+      const byId = new Map(Object.entries((Object.hasOwn(backends, name) && backends[name]) || {}));
+      return { at: 1_000 * second, byId, all: [...byId.values()].reduce((a, b) => plus(a, b), NONE) };
+    });
+    this.#isSticky = affinity.type !== 'none' || HASHING.includes(strategy.type);
+    const broken = failing.filter(({ url, failed, requests }) => url !== null && failed >= 0.9 * requests);
+    this.#ofBrokenUrl = Math.max(0, ...broken.map(({ failed }) => failed));
+  }
+
+  /** True if the backend's last failure is long past, and it has served requests since. */
+  hasRecovered(id: string, nowMs: number): boolean {
+    let hasServed = false;
+    for (const { at, byId } of this.#tens) {
+      const { attempts, failed } = byId.get(id) ?? NONE;
+      if (failed > 0) return hasServed && nowMs - at > RECOVERED_MS;
+      hasServed ||= attempts > 0;
+    }
+    return true;
+  }
+
+  /** The longest period after `afterMs` in which the backend was far worse than its peers; null if there is none. */
+  compare(id: string, afterMs: number): Comparison | null {
+    let [own, peers] = [NONE, NONE];
+    const periods = this.#tens.flatMap(({ at, byId, all }) => {
+      if (at <= afterMs) return [];
+      const ten = byId.get(id) ?? NONE;
+      [own, peers] = [plus(own, ten), plus(peers, plus(all, ten, -1))];
+      return ten.failed > 0 ? { own, peers, since: at } : [];
+    });
+    // Hashing and sticky sessions send a broken URL or a refused client to one backend, which serves all others well.
+    if ((this.#isSticky && own.failed < own.attempts) || 2 * this.#ofBrokenUrl > own.failed) return null;
+    return periods.findLast((period) => isFarWorse(period.own, period.peers, peers.failed)) ?? null;
+  }
+}
