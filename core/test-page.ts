@@ -22,3 +22,6 @@ export const testPage = (): string =>
   Array.from({ length: 600 }, (_, line) => `/* Line ${line} of the test page of roundel verify. */\n`).join(
     '',
   );
+
+/** A page with this name is cached in slices. Cloudflare treats ranges by the file's extension. */
+export const TEST_VIDEO = { name: 'video.mp4', bytes: 65_536 } as const;

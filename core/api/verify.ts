@@ -13,6 +13,19 @@ const deploymentSchema = z.object({
   backends: z.array(
     z.object({ pool: z.string(), id: z.string(), isDisabled: z.boolean(), isUnhealthy: z.boolean() }),
   ),
+  pools: z
+    .array(
+      z.object({
+        name: z.string(),
+        isUsed: z.boolean().describe('Whether a route can send it requests.'),
+        isAuth: z.boolean().describe('Whether it has the service of a `forwardAuth`.'),
+        hasDiscovery: z.boolean(),
+        inRotation: z.array(z.string()).describe('The backends that take new requests.'),
+      }),
+    )
+    .optional(),
+  hasRoutes: z.boolean().optional(),
+  hasSlices: z.boolean().optional().describe('Whether a route caches large files in slices.'),
   acceptsPurgeMethods: z.boolean().describe('Whether a route accepts `PURGE` and `BAN`.'),
 });
 
@@ -28,6 +41,7 @@ export const backendTestSchema = z
     responses: z.array(
       z.object({
         accept: z.string(),
+        path: z.string().optional().describe('If it is not the `path` below.'),
         status: z.int().nullable().describe("The backend's status; null if it did not respond."),
         error: z.string().nullable(),
       }),
@@ -39,6 +53,11 @@ export const backendTestSchema = z
         "Whether Cloudflare's cache responded instead of the backend. `or-static-asset`: a bound Worker's " +
           'hit that may be either. `unknown`: a request failed.',
       ),
+    authCache: z
+      .string()
+      .nullable()
+      .optional()
+      .describe('Of an auth service: the header that shows a cache in front of it.'),
   })
   .meta({ id: 'BackendTest' });
 

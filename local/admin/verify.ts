@@ -1,5 +1,5 @@
-// `roundel verify`: a smoke test of a live deployment. It runs the checks in verify/, removes the test keys and pages
-// that they made, and prints the results.
+// `roundel verify`: a smoke test of a live deployment. It runs the checks in verify/, prints each result as it
+// comes, and removes the test keys and pages that they made.
 import type { VerifyPlan } from '../../core/api/verify.ts';
 import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS, verifyTag } from '../../core/test-page.ts';
 import { plain } from '../../core/text/plain-text.ts';
@@ -7,9 +7,9 @@ import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
 import { Failure } from './failure.ts';
 import { type Output, show } from './inspect.ts';
 import { backendChecks } from './verify/backend-checks.ts';
-import { cacheChecks } from './verify/cache-checks.ts';
+import { cacheChecks, sliceCheck } from './verify/cache-checks.ts';
 import { type Check, type CheckResult, inParallel, resultOf } from './verify/check.ts';
-import { edgeChecks, methodChecks, READY_FIRST } from './verify/edge-checks.ts';
+import { edgeChecks, methodChecks, READY_FIRST, statusCheck } from './verify/edge-checks.ts';
 import { Fault, NotChecked, RunSession } from './verify/run-session.ts';
 import { keyValueChecks, shardChecks } from './verify/storage-checks.ts';
 
@@ -28,21 +28,28 @@ export async function verify(api: ApiClient, output: Output, timeoutSeconds: num
   const session = new RunSession(api, timeoutSeconds * 1_000);
   const interrupt = () => session.interrupt();
   for (const signal of SIGNALS) process.on(signal, interrupt);
+  const report = async (check: Check) => {
+    const result = await resultOf(check);
+    if (!output.json) output.write(textOf(result, output));
+    return result;
+  };
   try {
-    const groups = groupsOf(session, await planOf(session));
+    const plan = await planOf(session);
     // Backends that hang must not keep the shards from being checked, nor the reverse.
     const ended = await Promise.allSettled(
-      groups.map((group) => inParallel(group, CHECKS_AT_ONCE, resultOf)),
+      groupsOf(session, plan).map((group) => inParallel(group, CHECKS_AT_ONCE, report)),
     );
+    // The status comes last, since the shards of a new deployment start only when the other checks use them.
+    ended.push(...(await Promise.allSettled([inParallel([statusCheck(session, plan)], 1, report)])));
     const isCutShort = session.isInterrupted || session.leftMs === 0;
-    const cleanup = await resultOf(cleanupOf(api, session));
+    const cleanup = await report(cleanupOf(api, session));
     const checks = ended.flatMap((group) => {
       if (group.status === 'rejected') throw group.reason;
       return group.value;
     });
     checks.push(cleanup);
     const ok = !isCutShort && checks.every(({ result }) => result !== 'fail');
-    show(output, { ok, checks }, (value) => textOf(value, output));
+    show(output, { ok, checks }, totalsOf);
     return ok;
   } finally {
     for (const signal of SIGNALS) process.off(signal, interrupt);
@@ -67,7 +74,11 @@ async function planOf(session: RunSession): Promise<VerifyPlan> {
 
 function groupsOf(session: RunSession, plan: VerifyPlan): Check[][] {
   const { deployment } = plan;
-  const dataChecks = [...keyValueChecks(session), ...cacheChecks(session)];
+  const dataChecks = [
+    ...keyValueChecks(session),
+    ...cacheChecks(session),
+    ...(deployment?.hasSlices ? [sliceCheck(session)] : []),
+  ];
   if (deployment === null) {
     const run = () => Promise.reject(new NotChecked('the edge has no configuration'));
     const names = [...dataChecks.map(({ name }) => name), 'method', 'shard', 'backend', 'cache-behind'];
@@ -106,14 +117,14 @@ const messageOf = (error: unknown): string => (error instanceof Error ? error.me
 const LABELS = { pass: 'pass', fail: 'FAIL', 'not-checked': 'not checked' } as const;
 const LABEL_WIDTH = 13;
 
-function textOf({ ok, checks }: Verification, { roundel }: Output): string {
-  const lines = checks.flatMap(({ name, subject, result, detail, remedy }) => [
-    `${LABELS[result].padEnd(LABEL_WIDTH)}${plain(subject === null ? name : `${name} ${subject}`)}: ${plain(detail)}`,
-    ...(remedy === null
-      ? []
-      : [`${' '.repeat(LABEL_WIDTH)}Remedy: ${plain(remedy).replaceAll('`roundel ', `\`${roundel} `)}`]),
-  ]);
+function textOf({ name, subject, result, detail, remedy }: CheckResult, { roundel }: Output): string {
+  const line = `${LABELS[result].padEnd(LABEL_WIDTH)}${plain(subject === null ? name : `${name} ${subject}`)}: ${plain(detail)}\n`;
+  if (remedy === null) return line;
+  return `${line}${' '.repeat(LABEL_WIDTH)}Remedy: ${plain(remedy).replaceAll('`roundel ', `\`${roundel} `)}\n`;
+}
+
+function totalsOf({ ok, checks }: Verification): string {
   const count = (wanted: CheckResult['result']) => checks.filter(({ result }) => result === wanted).length;
   const totals = `${count('pass')} passed, ${count('fail')} failed, ${count('not-checked')} not checked`;
-  return `${lines.join('\n')}\n\n${totals}${ok || count('fail') > 0 ? '' : ': the run was cut short'}\n`;
+  return `\n${totals}${ok || count('fail') > 0 ? '' : ': the run was cut short'}\n`;
 }

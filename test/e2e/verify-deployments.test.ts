@@ -79,17 +79,21 @@ it('fails a bound Worker with a cache, and leaves one open whose hits may be sta
       services: Object.fromEntries(
         Object.entries(bound).map(([id, { port }]) => [id.toUpperCase(), `127.0.0.1:${port}`]),
       ),
-      config: { pools: { web: { backends } }, staleness: { boundMs: 1_000 } },
+      config: {
+        pools: { web: { backends } },
+        routes: [{ id: 'all', pool: 'web', forwardAuth: { pool: 'web', path: '/check' } }],
+        staleness: { boundMs: 1_000 },
+      },
     });
     return verifyAt(product.url, product.adminToken).finally(() => product.stop());
   };
   try {
     expect(await verifyBound(true, { cached, uncached })).toMatchObject({
-      failed: ['cache-behind web/cached'],
+      failed: ['cache-behind web/cached', 'cache-before-auth web/cached'],
       notChecked: ['method BAN'],
     });
     expect(await verifyBound(false, { assets })).toMatchObject({
-      failed: [],
+      failed: ['cache-before-auth web/assets'],
       notChecked: ['method BAN', 'cache-behind web/assets'],
     });
   } finally {
@@ -108,21 +112,42 @@ describe('on miniflare', () => {
 
   it('names a missing binding that no request needs yet', async () => {
     const { failed, notChecked, detailOf, stdout } = await verifyWithout('HEALTH_MONITOR');
-    expect([failed, notChecked], stdout).toEqual([['bindings'], ['backend', 'cache-behind']]);
+    expect([failed, notChecked], stdout).toEqual([
+      ['bindings', 'status'],
+      ['backend', 'cache-behind'],
+    ]);
     expect(detailOf('bindings')).toContain('HEALTH_MONITOR');
   });
 
   it('passes nothing without the Directory', async () => {
     const { failed, passed, detailOf, stdout } = await verifyWithout('DIRECTORY');
-    expect([failed, passed], stdout).toEqual([['ready', 'bindings'], ['cleanup']]);
+    expect([failed, passed], stdout).toEqual([['ready', 'bindings', 'status'], ['cleanup']]);
     expect(detailOf('bindings')).toContain('DIRECTORY');
   });
+});
+
+it('fails the slices if their store keeps none', async () => {
+  const routes = [{ id: 'all', pool: 'web', cache: { enabled: true, maxSlicedBytes: 2 ** 30 } }];
+  const product = await startProduct({
+    world: 'plain',
+    mocks: 1,
+    config: ([origin]) => ({
+      pools: { web: { backends: [{ id: 'a', url: origin?.url ?? '' }] } },
+      routes,
+      cache: { slicesBytesMax: 0 },
+    }),
+  });
+  const { failed, stdout } = await verifyAt(product.url, product.adminToken).finally(() => product.stop());
+  expect(failed, stdout).toEqual(['slices']);
 });
 
 it('names a home region that is ignored', async () => {
   const product = await startProduct({ world: 'plain', env: { ROUNDEL_HOME: 'europe' } });
   const { failed, detailOf } = await verifyAt(product.url, product.adminToken).finally(() => product.stop());
-  expect([failed, detailOf('bindings')]).toEqual([['bindings'], expect.stringContaining('ROUNDEL_HOME')]);
+  expect([failed, detailOf('bindings')]).toEqual([
+    ['bindings', 'status'],
+    expect.stringContaining('ROUNDEL_HOME'),
+  ]);
 });
 
 it('names the secrets and the backup destination that a deployment has lost', { tags: 'slow' }, async () => {
@@ -141,10 +166,13 @@ it('names the secrets and the backup destination that a deployment has lost', { 
       backup: {},
     },
   });
-  expect((await verifyAt(before.url, before.adminToken).finally(() => before.stop())).failed).toEqual([]);
+  expect((await verifyAt(before.url, before.adminToken).finally(() => before.stop())).failed).toEqual([
+    'pool web',
+    'status',
+  ]);
   const after = await startProduct({ world: 'plain', stateDir });
   const { failed, detailOf } = await verifyAt(after.url, after.adminToken).finally(() => after.stop());
-  expect(failed).toEqual(['bindings']);
+  expect(failed).toEqual(['bindings', 'pool web', 'status']);
   expect(detailOf('bindings')).toMatch(/ORIGIN_KEY.*ROUNDEL_AFFINITY_SECRET.*backups/);
 });
 
@@ -175,7 +203,10 @@ it('passes against `wrangler dev`', { tags: 'slow' }, async () => {
   const api = new ApiClient({ baseUrl: `${url}/_roundel`, token: TOKEN, fetch });
   const origin = await startOrigin();
   try {
-    await api.putConfig({ pools: { web: { backends: [{ id: 'a', url: origin.url }] } } });
+    await api.putConfig({
+      pools: { web: { backends: [{ id: 'a', url: origin.url }] } },
+      routes: [{ id: 'all', pool: 'web' }],
+    });
     await waitUntil(async () => (await api.explain({ url })).configVersion > 1);
     const { failed, notChecked, stdout } = await verifyAt(url, TOKEN);
     expect([failed, notChecked], stdout).toEqual([[], []]);

@@ -70,7 +70,8 @@ describe('a working deployment', () => {
     expect(passed).toEqual([
       ...['ready', 'bindings', 'kv-write', 'kv-compare-and-swap'],
       ...['cache-hit', 'cache-purge', 'range', 'cache-in-front', 'method PURGE', 'method BAN'],
-      ...['shard 0', 'shard 1', 'shard 2', 'shard 3', 'backend web/a', 'cache-behind web/a', 'cleanup'],
+      ...['shard 0', 'shard 1', 'shard 2', 'shard 3', 'backend web/a', 'cache-behind web/a', 'pool web'],
+      ...['status', 'cleanup'],
     ]);
     const received = origins[0]?.ledger.entries() ?? [];
     expect(received.map(({ method }) => method)).toEqual(['GET', 'GET', 'GET', 'GET']);
@@ -96,7 +97,7 @@ describe('a working deployment', () => {
       );
       expect(stdout).toMatch(/^pass +backend web\/a: /m);
       expect(stdout).toMatch(/^not checked +backend web\/off: .*\n +Remedy: .*enable web\/off/m);
-      expect(stdout).toMatch(/\n17 passed, 0 failed, 2 not checked\n$/);
+      expect(stdout).toMatch(/\n19 passed, 0 failed, 2 not checked\n$/);
       expect(status).toBe(0);
     });
   });
@@ -260,32 +261,20 @@ describe('behind a proxy', () => {
 });
 
 describe('a backend', () => {
-  it('fails if it is down, returns 5xx to JSON clients, lacks its binding or leads back to the edge', async () => {
-    const [, b] = product.origins;
-    b?.script({ when: ['Accept: application/json'], answer: '503' });
-    const backends = [
-      backendA(),
-      { id: 'down', url: await closedUrl() },
-      { id: 'json', url: b?.url ?? '' },
-      { id: 'unbound', url: b?.url ?? '', binding: 'SHOP' },
-      { id: 'loop', url: product.url },
-    ];
-    await withConfig(configWith(backends), async () => {
-      const { failed, notChecked, detailOf } = await verify();
-      expect(failed).toEqual([
-        'bindings',
-        ...['down', 'json', 'unbound', 'loop'].map((id) => `backend web/${id}`),
-      ]);
-      expect(notChecked).toEqual(['cache-behind web/down', 'cache-behind web/unbound']);
-      expect(detailOf('bindings')).toContain('SHOP');
-    });
-  });
-
   it('fails if it responds but is unhealthy', async () => {
     const health = { path: '/status/404', intervalMs: 1_000, fall: 1 };
     await withConfig({ ...configWith([]), pools: { web: { backends: [backendA()], health } } }, async () => {
       await waitUntil(async () => (await product.api.text('/v1/verify/run')).includes('"isUnhealthy":true'));
-      expect((await verify()).failed).toEqual(['backend web/a']);
+      expect((await verify()).failed).toEqual(['backend web/a', 'pool web', 'status']);
+    });
+  });
+
+  it('fails if it passes its health check, but answers pages with 500', async () => {
+    const [, b] = product.origins;
+    b?.script({ on: '/up', answer: '200' }, { answer: '500' });
+    const web = { backends: [backendA(), { id: 'b', url: b?.url ?? '' }], health: { path: '/up' } };
+    await withConfig({ ...configWith([]), pools: { web } }, async () => {
+      expect((await verify()).failed).toEqual(['backend web/b']);
     });
   });
 
@@ -305,7 +294,88 @@ describe('a backend', () => {
   });
 });
 
+describe('the site', () => {
+  it('fails without routes and keys', async () => {
+    await withConfig({ ...configWith([backendA()]), routes: [] }, async () => {
+      await product.api.purge({ namespaces: ['shop'] });
+      expect((await verify()).failed).toEqual(['status']);
+    });
+  });
+
+  it('fails for each pool that is used and has no backend', async () => {
+    const pools = {
+      web: { backends: [{ ...backendA(), state: 'disabled' as const }], fallbackPool: 'spare' },
+      spare: { backends: [] },
+      unused: { backends: [] },
+    };
+    await withConfig({ ...configWith([]), pools }, async () => {
+      const { failed, notChecked } = await verify();
+      expect(failed).toEqual(['pool web', 'pool spare', 'status']);
+      expect(notChecked).toContain('pool unused');
+    });
+  });
+
+  it('passes with slices, and fails if a proxy removes Range', async () => {
+    const config = configWith([backendA()], { maxSlicedBytes: 2 ** 30 });
+    await withConfig(config, async () => {
+      expect(await verify()).toMatchObject({ failed: [], passed: expect.arrayContaining(['slices']) });
+      expect((await verifyBehind(withoutHeader('range'))).failed).toEqual(['range', 'slices']);
+    });
+  });
+
+  it('fails if discovery finds nothing, although a configured backend serves', async () => {
+    const discovery = {
+      type: 'kv' as const,
+      namespace: 'registry',
+      urls: ['http://127.0.0.1:*'],
+      intervalMs: 1_000,
+    };
+    await withConfig(
+      { ...configWith([]), pools: { web: { backends: [backendA()], discovery } } },
+      async () => {
+        expect((await verify()).failed).toEqual(['discovery web']);
+        product.origins[1]?.reset();
+        await product.api.text('/v1/kv/registry/b', { method: 'PUT', body: product.origins[1]?.url ?? '' });
+        await waitUntil(async () => (await product.api.health()).pools.web?.discovery?.emptySince === null);
+        expect(await verify()).toMatchObject({
+          failed: [],
+          passed: expect.arrayContaining(['discovery web']),
+        });
+      },
+    );
+  });
+
+  it.each([
+    ['401\nX-Cache: HIT', ['cache-before-auth auth/b']],
+    ['401\nCF-Cache-Status: MISS', ['cache-before-auth auth/b']],
+    ['401\nCF-Cache-Status: BYPASS\nCache-Control: no-store', []],
+  ])('with an auth service that answers %j fails %j', async (answer, checks) => {
+    const [, b] = product.origins;
+    b?.reset();
+    b?.script({ on: '/check', answer });
+    const pools = { web: { backends: [backendA()] }, auth: { backends: [{ id: 'b', url: b?.url ?? '' }] } };
+    const routes = [{ id: 'all', pool: 'web', forwardAuth: { pool: 'auth', path: '/check' } }];
+    await withConfig({ ...configWith([]), pools, routes }, async () => {
+      expect(await verify()).toMatchObject({ failed: checks, notChecked: [] });
+    });
+  });
+});
+
 describe('the command', () => {
+  it('prints results while another check still waits', async () => {
+    const { promise: isPrinted, resolve } = Promise.withResolvers<void>();
+    const hold: ProxyFault = async (request, forward) => {
+      if (request.path.includes('/backends/')) await isPrinted;
+      return forward(request);
+    };
+    await behindProxy(product.url, hold, async (url) => {
+      const args = ['verify', '--url', url, '--token', product.adminToken];
+      const child = spawn(process.execPath, [join(repository, 'local/cli.ts'), ...args]);
+      child.stdout.on('data', () => resolve());
+      expect(await once(child, 'exit')).toEqual([0, null]);
+    });
+  });
+
   it.each([
     ['wrong', 'unauthorized'],
     ['read-token', 'forbidden'],
@@ -337,6 +407,32 @@ describe('the command', () => {
       const { ok, checks } = JSON.parse(await printed);
       expect([ok, checks[0].result, checks.at(-1).result]).toEqual([false, 'not-checked', 'pass']);
       expect([await testKeys(), await testPages()]).toEqual([[], 0]);
+    });
+  });
+});
+
+// Late, since the loop's errors stay in the status for a minute.
+describe('a broken backend', () => {
+  it('fails if it is down, returns 5xx to JSON clients, lacks its binding or leads back to the edge', async () => {
+    const [, b] = product.origins;
+    b?.reset();
+    b?.script({ when: ['Accept: application/json'], answer: '503' });
+    const backends = [
+      backendA(),
+      { id: 'down', url: await closedUrl() },
+      { id: 'json', url: b?.url ?? '' },
+      { id: 'unbound', url: b?.url ?? '', binding: 'SHOP' },
+      { id: 'loop', url: product.url },
+    ];
+    await withConfig(configWith(backends), async () => {
+      const { failed, notChecked, detailOf } = await verify();
+      expect(failed).toEqual([
+        'bindings',
+        ...['down', 'json', 'unbound', 'loop'].map((id) => `backend web/${id}`),
+        'status',
+      ]);
+      expect(notChecked).toEqual(['cache-behind web/down', 'cache-behind web/unbound']);
+      expect(detailOf('bindings')).toContain('SHOP');
     });
   });
 });

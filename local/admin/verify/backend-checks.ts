@@ -1,22 +1,94 @@
-// The checks of `roundel verify` for each backend: that the Worker reaches it, and that Cloudflare's own cache does not
-// respond instead.
+// The checks of `roundel verify` for each backend and pool: that the Worker reaches the backend, that no cache responds
+// instead, and that the pool has a backend that works.
+import type { Health } from '../../../core/api/status.ts';
 import type { BackendTest, VerifiedDeployment } from '../../../core/api/verify.ts';
-import type { Check } from './check.ts';
+import { lookupProblem } from '../../../core/discovery/lookup-problem.ts';
+import { OVERFLOW } from '../../../core/discovery/lookup-state.ts';
+import { counted } from '../../../core/text/plain-text.ts';
+import { type Check, inParallel, resultOf } from './check.ts';
 import { Fault, NotChecked, type RunSession } from './run-session.ts';
 
 type Backend = VerifiedDeployment['backends'][number];
 
-export function backendChecks(session: RunSession, { backends }: VerifiedDeployment): Check[] {
-  if (backends.length > 0) return backends.flatMap((backend) => checksOf(session, backend));
+type Pool = NonNullable<VerifiedDeployment['pools']>[number];
+
+/** The first lookup of a new pool may take eight seconds. */
+const LOOKUP_PAUSES_MS = [250, 1_000, 2_000, 5_000];
+
+export function backendChecks(session: RunSession, { backends, pools = [] }: VerifiedDeployment): Check[] {
+  const isAuth = ({ pool }: Backend) => pools.some((one) => one.name === pool && one.isAuth);
   const run = () => Promise.reject(new NotChecked('the configuration has no backends'));
-  return ['backend', 'cache-behind'].map((name) => ({
-    name,
-    remedy: 'add a pool with `roundel config put`',
-    run,
-  }));
+  const ofBackends: Check[] =
+    backends.length > 0
+      ? backends.flatMap((backend) => checksOf(session, backend, isAuth(backend)))
+      : ['backend', 'cache-behind'].map((name) => ({
+          name,
+          remedy: 'add a pool with `roundel config put`',
+          run,
+        }));
+  const bySubject = new Map(
+    ofBackends.filter(({ name }) => name === 'backend').map((one) => [one.subject, one]),
+  );
+  return [
+    ...ofBackends,
+    ...pools.map((pool) =>
+      poolCheck(
+        pool,
+        pool.inRotation.flatMap((id) => bySubject.get(`${pool.name}/${id}`) ?? []),
+      ),
+    ),
+    ...pools.filter(({ hasDiscovery }) => hasDiscovery).map(({ name }) => discoveryCheck(session, name)),
+  ];
 }
 
-function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Backend): Check[] {
+/** The checks of its backends send their requests only once, so running them again costs nothing. */
+function poolCheck({ name, isUsed }: Pool, backends: readonly Check[]): Check {
+  return {
+    name: 'pool',
+    subject: name,
+    remedy: 'add, enable or repair a backend; `roundel health` lists them',
+    async run() {
+      const results = await inParallel(backends, 1, resultOf);
+      const working = results.filter(({ result }) => result === 'pass').length;
+      if (working > 0) return `${working} of ${counted(backends.length, 'backend')} in rotation passed`;
+      if (!isUsed) throw new NotChecked('no route uses it, and it has no working backend');
+      if (results.some(({ result }) => result === 'not-checked'))
+        throw new NotChecked('its backends were not checked');
+      throw new Fault('it has no working backend that takes new requests');
+    },
+  };
+}
+
+function discoveryCheck(session: RunSession, pool: string): Check {
+  const lookups = async () => {
+    const { backends = {}, discovery } = (await session.json<Health>('/v1/health')).pools[pool] ?? {};
+    if (!discovery || (discovery.lastSuccessAt === null && discovery.lastError === null))
+      throw new Fault('no lookup has ended yet');
+    return { discovery, found: Object.values(backends).filter(({ discovered }) => discovered).length };
+  };
+  return {
+    name: 'discovery',
+    subject: pool,
+    remedy: "check the pool's `discovery`, its resolver, and that its records or keys exist",
+    async run() {
+      const { discovery, found } = await session.eventually(LOOKUP_PAUSES_MS, lookups);
+      const problem = lookupProblem(discovery, found > 0);
+      if (
+        discovery.lastError !== null ||
+        discovery.emptySince !== null ||
+        discovery.skipped.includes(OVERFLOW)
+      )
+        throw new Fault(problem);
+      return `the last lookup found ${counted(found, 'backend')}${problem && `; ${problem}`}`;
+    },
+  };
+}
+
+function checksOf(
+  session: RunSession,
+  { pool, id, isDisabled, isUnhealthy }: Backend,
+  isAuth: boolean,
+): Check[] {
   const subject = `${pool}/${id}`;
   const path = `/v1/verify/${session.id}/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}`;
   let tested: Promise<BackendTest> | null = null;
@@ -24,6 +96,22 @@ function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Ba
     if (isDisabled) throw new NotChecked('it is disabled', `run \`roundel enable ${subject}\` to use it`);
     tested ??= session.json<BackendTest>(path, { method: 'POST' });
     return tested;
+  };
+  const unreached = () => new NotChecked('a request to the backend failed', 'fix the check backend first');
+  const reached = () =>
+    test().catch((error: unknown) => {
+      throw error instanceof NotChecked ? error : unreached();
+    });
+  const authCheck: Check = {
+    name: 'cache-before-auth',
+    subject,
+    remedy: 'have the service send "Cache-Control: no-store", and turn off that cache: its hits get 503',
+    async run() {
+      const { authCache } = await reached();
+      if (authCache === undefined) throw unreached();
+      if (authCache !== null) throw new Fault(`a cache is in front of the auth service (${authCache})`);
+      return 'no cache stores the responses of the auth service';
+    },
   };
   return [
     {
@@ -35,11 +123,13 @@ function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Ba
         const failed = responses.find(({ status }) => status === null || status >= 500);
         if (failed) {
           const { accept, status, error } = failed;
-          throw new Fault(`GET ${path} with Accept: ${accept}: ${error ?? `status ${status}`}`);
+          throw new Fault(
+            `GET ${failed.path ?? path} with Accept: ${accept}: ${error ?? `status ${status}`}`,
+          );
         }
         if (isUnhealthy)
           throw new Fault('it responds, but fails its health check', 'run `roundel health` to see why');
-        return `GET ${path}: ${responses.map(({ accept, status }) => `${status} for ${accept}`).join(', ')}`;
+        return `GET ${path}: ${responses.map((one) => `${one.status} for ${one.path ?? one.accept}`).join(', ')}`;
       },
     },
     {
@@ -48,11 +138,8 @@ function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Ba
       remedy:
         'add a "Bypass cache" rule for its host name in the zone that proxies it, or turn off Workers Cache in a bound Worker',
       async run() {
-        const unreached = new NotChecked('a request to the backend failed', 'fix the check backend first');
-        const { platformCache } = await test().catch((error: unknown) => {
-          throw error instanceof NotChecked ? error : unreached;
-        });
-        if (platformCache === 'unknown') throw unreached;
+        const { platformCache } = await reached();
+        if (platformCache === 'unknown') throw unreached();
         if (platformCache === 'or-static-asset') {
           const remedy = 'make sure that the bound Worker does not have cache.enabled';
           throw new NotChecked("the bound Worker's cache and its static assets report hits alike", remedy);
@@ -62,5 +149,6 @@ function checksOf(session: RunSession, { pool, id, isDisabled, isUnhealthy }: Ba
         return "no response came from Cloudflare's cache";
       },
     },
+    ...(isAuth ? [authCheck] : []),
   ];
 }

@@ -1,8 +1,8 @@
 // The checks of `roundel verify` for the cache, with test pages that the Worker generates: store and hit, purge, range
-// requests, and that no other cache is in front of Roundel.
+// requests, slices, and that no other cache is in front of Roundel.
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Consistency } from '../../../core/replication/client/read-level.ts';
-import { PAGE_HEADERS, testPage, verifyTag } from '../../../core/test-page.ts';
+import { PAGE_HEADERS, TEST_VIDEO, testPage, verifyTag } from '../../../core/test-page.ts';
 import { ApiError, type CallOptions } from '../../../worker/api/client.ts';
 import type { Check } from './check.ts';
 import { Fault, NotChecked, type Received, type RunSession } from './run-session.ts';
@@ -135,6 +135,30 @@ async function checkRange(session: RunSession): Promise<string> {
     return 'a client without compression resumed a download';
   });
 }
+
+export const sliceCheck = (session: RunSession): Check => ({
+  name: 'slices',
+  remedy:
+    'on Cloudflare, bind an R2 bucket as ROUNDEL_SLICES; self-hosted, check `cache.slicesBytesMax` and the free disk space',
+  run: () =>
+    session.eventually(STORE_PAUSES_MS, async () => {
+      const range = `${RANGE_START}-${2 * RANGE_START - 1}`;
+      const video = await session.page(TEST_VIDEO.name, { headers: { range: `bytes=${range}` } });
+      const { status, headers, text } = video;
+      if (
+        headers.get('content-range') !== `bytes ${range}/${TEST_VIDEO.bytes}` ||
+        text.length !== RANGE_START
+      )
+        throw new Fault(
+          `a range of an .mp4 file got status ${status} with ${text.length} bytes`,
+          `find ${PROXY_IN_FRONT} that removes Range`,
+        );
+      // The origin fills the file with the id of the request that fetches it.
+      if (text.includes(requestOf(video) ?? ''))
+        throw new Fault('a range of an .mp4 file came from the origin every time');
+      return 'a range of an .mp4 file was served from the slice store';
+    }),
+});
 
 /** Several requests, since a cache may store late, or only what is requested repeatedly. */
 async function checkFront(session: RunSession): Promise<string> {

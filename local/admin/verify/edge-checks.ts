@@ -1,6 +1,10 @@
-// The checks of `roundel verify` for the Worker itself: that it is ready, that its bindings exist, and that no proxy in
-// front blocks the PURGE and BAN methods.
+// The checks of `roundel verify` for the Worker itself: that it is ready, that its bindings exist, that its status
+// has no error, and that no proxy in front blocks the PURGE and BAN methods.
+import type { Status } from '../../../core/api/status.ts';
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
+import { VERIFY_NAMESPACE } from '../../../core/test-page.ts';
+import { counted } from '../../../core/text/plain-text.ts';
+import { noRoute } from '../../../core/text/sentences.ts';
 import { ApiError } from '../../../worker/api/client.ts';
 import { SEE_STATUS } from './cache-checks.ts';
 import type { Check } from './check.ts';
@@ -35,6 +39,25 @@ export function edgeChecks(session: RunSession, { bindingProblems, deployment }:
       },
     },
   ];
+}
+
+export function statusCheck(session: RunSession, { deployment }: VerifyPlan): Check {
+  return {
+    name: 'status',
+    remedy: 'run `roundel status`, which lists every problem with its next step',
+    async run() {
+      const { ok, summary, problems } = await session.json<Status>('/v1/status');
+      if (!ok) throw new Fault(summary);
+      // The status accepts a deployment without routes if it stores keys, but those of this command do not count.
+      if (deployment?.hasRoutes === false) {
+        const { namespaces } = await session.json<{ namespaces: string[] }>('/v1/namespaces');
+        if (namespaces.every((name) => name === VERIFY_NAMESPACE))
+          throw new Fault(noRoute, 'add a route with `roundel config put`');
+      }
+      const [first] = problems;
+      return first ? `no error, but ${counted(problems.length, 'warning')}: ${first.what}` : 'all is well';
+    },
+  };
 }
 
 /** The admin API refuses both methods, so they purge nothing, and its refusal shows that they arrived. */

@@ -1,16 +1,18 @@
 // Builds the plan for `roundel verify`, the command that tests a live deployment: problems with bindings and secrets,
-// the backends to test, and a key and a test page that hash to each shard.
+// the pools and backends to test, and a key and a test page that hash to each shard.
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { unusableSecrets } from '../../../core/config/credential-fields.ts';
 import { homeProblem } from '../../../core/config/named-objects.ts';
 import { SECRET_ADVICE } from '../../../core/config/schema/resolve-secret.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { OBJECT_BINDINGS } from '../../../core/directory/jurisdiction.ts';
+import { isInRotation } from '../../../core/in-rotation.ts';
 import { BINDING_ADVICE, bindingProblem } from '../../../core/origins/binding.ts';
 import { httpEntryKey, kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { VERIFY_NAMESPACE } from '../../../core/test-page.ts';
 import type { EdgeSnapshot } from '../../isolate/edge.ts';
+import { sliceBindingsOf } from '../../isolate/slice-bindings.ts';
 import type { Env } from '../../types/env.ts';
 import { urlOfPage } from './serve-test-page.ts';
 
@@ -62,8 +64,16 @@ function configuredProblems(
     const remedy = 'bind an R2 bucket as ROUNDEL_BACKUPS, or start a self-hosted edge with --backups';
     problems.push({ problem: 'scheduled backups have no destination', remedy });
   }
+  if (hasSlices(config) && sliceBindingsOf(env) === null)
+    problems.push({
+      problem: 'slices of large files have no store',
+      remedy: 'bind an R2 bucket as ROUNDEL_SLICES',
+    });
   return problems;
 }
+
+const hasSlices = ({ routes }: Config): boolean =>
+  routes.some(({ cache }) => cache.enabled && cache.maxSlicedBytes > 0);
 
 function deploymentOf({ config, health, shardMap }: EdgeSnapshot, run: string): VerifiedDeployment {
   const namesByShard = (nameOf: (n: number) => string, entryKeyOf: (name: string) => string) => {
@@ -96,8 +106,29 @@ function deploymentOf({ config, health, shardMap }: EdgeSnapshot, run: string): 
         isUnhealthy: health[pool]?.[id]?.state === 'unhealthy',
       })),
     ),
+    pools: poolsOf(config),
+    hasRoutes: config.routes.length > 0,
+    hasSlices: hasSlices(config),
     acceptsPurgeMethods: config.routes.some(
       ({ cache }) => cache.purgeMethod || cache.purgeAllow !== undefined,
     ),
   };
+}
+
+function poolsOf({ pools, routes }: Config): VerifiedDeployment['pools'] {
+  const used = new Set(
+    routes.flatMap(({ pool, split = [], mirror, forwardAuth }) => [
+      ...[pool, mirror?.pool, forwardAuth?.pool],
+      ...split.map((part) => (part.weight > 0 ? part.pool : undefined)),
+    ]),
+  );
+  // The loop also visits what it adds, and so follows chains.
+  for (const name of used) if (name !== undefined) used.add(pools[name]?.fallbackPool);
+  return Object.entries(pools).map(([name, { backends, discovery }]) => ({
+    name,
+    isUsed: used.has(name),
+    isAuth: routes.some(({ forwardAuth }) => forwardAuth?.pool === name),
+    hasDiscovery: discovery !== undefined,
+    inRotation: backends.filter(isInRotation).map(({ id }) => id),
+  }));
 }

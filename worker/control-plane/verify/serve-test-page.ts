@@ -1,9 +1,16 @@
 // Serves a generated test page through the data plane, so that `roundel verify` can test the real caches and shards.
 // Its route and origin exist only for that request, so it works with any configuration, and no other request can take
 // the route.
-import { configSchema } from '../../../core/config/schema/schema.ts';
+import { type Config, configSchema } from '../../../core/config/schema/schema.ts';
+import { requestedRanges } from '../../../core/http/caching/ranges.ts';
 import type { Consistency } from '../../../core/replication/client/read-level.ts';
-import { PAGE_HEADERS, testPage, VERIFY_TTL_SECONDS, verifyTag } from '../../../core/test-page.ts';
+import {
+  PAGE_HEADERS,
+  TEST_VIDEO,
+  testPage,
+  VERIFY_TTL_SECONDS,
+  verifyTag,
+} from '../../../core/test-page.ts';
 import { handleRequest } from '../../data-plane/handle-request.ts';
 import type { Edge, EdgeSnapshot, SnapshotSource } from '../../isolate/edge.ts';
 import { PoolRegistry } from '../../isolate/pool-registry.ts';
@@ -14,14 +21,20 @@ import { SILENT_TELEMETRY } from '../../telemetry/silent-telemetry.ts';
 const ORIGIN = 'https://verify.roundel.invalid';
 const NAME = 'roundel-verify';
 
-const configAt = (consistency: Consistency) =>
+const configAt = (consistency: Consistency, isVideo: boolean) =>
   configSchema.parse({
     pools: { [NAME]: { backends: [{ id: 'page', url: ORIGIN, binding: 'PAGE' }] } },
     routes: [
       {
         id: NAME,
         pool: NAME,
-        cache: { enabled: true, consistency, staleIfErrorSeconds: 0, storeOnSecondRequest: false },
+        cache: {
+          enabled: true,
+          consistency,
+          staleIfErrorSeconds: 0,
+          storeOnSecondRequest: false,
+          ...(isVideo && { maxObjectBytes: 1_024, maxSlicedBytes: TEST_VIDEO.bytes }),
+        },
       },
     ],
   });
@@ -49,12 +62,16 @@ export async function serveTestPage(
 ): Promise<Response> {
   const headers = [...request.headers].filter(([name]) => PASSED_HEADERS.includes(name));
   const inner = new Request(new Request(urlOfPage(run, page), request), { headers });
-  const origin = pageOrigin(requestId, [verifyTag(run), verifyTag(run, page)]);
-  return handleRequest(inner, edgeForPage(edge, snapshot, origin, consistency), context);
+  const isVideo = page === TEST_VIDEO.name;
+  const origin = (isVideo ? videoOrigin : pageOrigin)({
+    'cache-control': `max-age=${VERIFY_TTL_SECONDS}`,
+    'roundel-cache-tag': `${verifyTag(run)},${verifyTag(run, page)}`,
+    [PAGE_HEADERS.fetch]: requestId,
+  });
+  return handleRequest(inner, edgeForPage(edge, snapshot, origin, configAt(consistency, isVideo)), context);
 }
 
-function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistency: Consistency): Edge {
-  const { pools, routes } = configAt(consistency);
+function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, { pools, routes }: Config): Edge {
   const snapshot = { ...real, config: { ...real.config, pools, routes }, routedSince: undefined };
   const snapshots: Pick<SnapshotSource, 'forRouting' | 'peek' | 'resetAgeLimits' | 'observeVersions'> = {
     forRouting: () => snapshot,
@@ -73,7 +90,7 @@ function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, consistenc
 }
 
 /** Compresses as most origins do. It ignores `Range`, so every 206 is cut by the cache. */
-function pageOrigin(fetchId: string, tags: readonly string[]): Service {
+function pageOrigin(common: Record<string, string>): Service {
   return {
     async fetch(_url, init) {
       const isCompressed = /\bgzip\b/.test(new Headers(init.headers).get('accept-encoding') ?? '');
@@ -82,15 +99,36 @@ function pageOrigin(fetchId: string, tags: readonly string[]): Service {
         isCompressed ? text.pipeThrough(new CompressionStream('gzip')) : text,
       ).arrayBuffer();
       const headers = {
-        'cache-control': `max-age=${VERIFY_TTL_SECONDS}`,
+        ...common,
         'content-length': String(body.byteLength),
         'content-type': 'text/css',
-        'roundel-cache-tag': tags.join(','),
         vary: 'Accept-Encoding',
-        [PAGE_HEADERS.fetch]: fetchId,
         ...(isCompressed && { 'content-encoding': 'gzip' }),
       };
       return new Response(body, { headers, encodeBody: 'manual' });
+    },
+  };
+}
+
+/** Its bytes repeat the id of the request that fetches them, so a client can tell whether a slice was stored. */
+function videoOrigin(common: Record<string, string>): Service {
+  const { bytes } = TEST_VIDEO;
+  return {
+    async fetch(_url, init) {
+      const requested = requestedRanges(new Headers(init.headers).get('range') ?? '', bytes);
+      const range = requested.type === 'ranges' ? requested.ranges[0] : undefined;
+      const body = ''
+        .padEnd(bytes, `${common[PAGE_HEADERS.fetch]} `)
+        .slice(range?.first, range && range.last + 1);
+      const headers = {
+        ...common,
+        'accept-ranges': 'bytes',
+        'content-length': String(body.length),
+        'content-type': 'video/mp4',
+        etag: '"video"',
+        ...(range && { 'content-range': `bytes ${range.first}-${range.last}/${bytes}` }),
+      };
+      return new Response(body, { status: range ? 206 : 200, headers });
     },
   };
 }

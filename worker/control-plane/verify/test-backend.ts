@@ -1,12 +1,14 @@
 // Tests one backend for `roundel verify`: sends a few GET requests by the transports that its traffic takes, and
-// reports whether it responds and whether Cloudflare's own cache answered instead. The requests count for neither its
-// health status nor the metrics.
+// reports whether it responds and whether a cache answered instead. The requests count for neither its health status
+// nor the metrics.
 import type { BackendTest } from '../../../core/api/verify.ts';
 import { isPattern } from '../../../core/glob.ts';
-import { fieldValue } from '../../../core/http/fields.ts';
+import { hasDirective, parseCacheControl } from '../../../core/http/caching/cache-control.ts';
+import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
 import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/origins/platform-cache.ts';
 import { newTransportLimits, openMsOf } from '../../../core/origins/transport.ts';
+import { cacheEvidence } from '../../../core/site-rules/forward-auth.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { within } from '../../../runtime/waiting.ts';
@@ -16,7 +18,7 @@ import { sendToOrigin } from '../../data-plane/origin/send-to-origin.ts';
 import { directClientIp } from '../../data-plane/request/client-address.ts';
 import { fieldsOf } from '../../data-plane/request/headers.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
-import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
+import type { RuntimeBackend, RuntimePool, Service } from '../../isolate/runtime-pool.ts';
 
 const RESPONSE_MS_MAX = 10_000;
 
@@ -33,40 +35,89 @@ interface TestTarget {
   readonly backend: RuntimeBackend;
 }
 
-type Result = BackendTest['responses'][number] & { readonly cache: BackendTest['platformCache'] };
+type Result = BackendTest['responses'][number] & {
+  readonly cache: BackendTest['platformCache'];
+  readonly fields: Fields;
+};
 
 export async function testBackend(given: TestTarget, run: string): Promise<BackendTest> {
   // Use fresh transport state, like a new isolate, so that the test and real traffic do not affect each other.
   const tested = { ...given, backend: { ...given.backend, transportLimits: newTransportLimits() } };
-  const { path, host } = destinationOf(tested);
+  const { path, page, host } = destinationOf(tested);
   const results: Result[] = [];
   for (const accept of ACCEPTS) results.push(await get(tested, host, path, accept));
-  const responses = results.map(({ cache: _, ...response }) => response);
+  const hasFailed = () => results.some(({ status }) => status === null);
+  // A broken release may still pass its health check.
+  if (page !== null && !hasFailed())
+    results.push({ ...(await get(tested, host, page, 'text/html')), path: page });
+  const responses = results.map(({ cache: _, fields: __, ...response }) => response);
   // By default Cloudflare caches by file extension, also a 404 (cache/how-to/configure-cache-status-code).
   const file = `${tested.backend.basePath}/roundel-verify-${run}.css`;
-  const hasFailed = () => results.some(({ status }) => status === null);
   for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
   const seen = results.map(({ cache }) => cache);
   // If this is set, a request hit Cloudflare's cache and was repeated in a way that bypasses it.
   if (Number.isFinite(tested.backend.transportLimits.cacheMetAt)) seen.push('answered');
   const platformCache = WORST_FIRST.find((one) => seen.includes(one)) ?? 'not-seen';
-  return { responses, path: path.replace(/\?.*/, ''), platformCache };
+  const auth = tested.snapshot.config.routes.find(
+    ({ forwardAuth }) => forwardAuth?.pool === tested.pool.name,
+  )?.forwardAuth;
+  const authTest = auth && !hasFailed() && { authCache: await authCacheOf(given, host, auth.path) };
+  return { responses, path: path.replace(/\?.*/, ''), platformCache, ...authTest };
+}
+
+/**
+ * An anonymous client is denied, and caches rarely store a denial. So any sign of Cloudflare's cache counts, unless the
+ * service forbids storing.
+ */
+async function authCacheOf(given: TestTarget, host: string, path: string): Promise<string | null> {
+  const { binding, basePath } = given.backend;
+  // The transport of a binding removes this header unless it reports a hit.
+  let boundStatus: string | null = null;
+  const watched = (service: Service): Service => ({
+    async fetch(...args) {
+      const response = await service.fetch(...args);
+      boundStatus = response.headers.get('cf-cache-status');
+      return response;
+    },
+  });
+  const backend = {
+    ...given.backend,
+    transportLimits: newTransportLimits(),
+    binding:
+      binding && binding.type !== 'unusable' ? { ...binding, service: watched(binding.service) } : binding,
+  };
+  const ask = () => get({ ...given, backend }, host, basePath + path, '*/*');
+  await ask();
+  const { fields } = await ask();
+  const hit = cacheEvidence(fields);
+  if (hit !== null) return `${hit}: ${fieldValue(fields, hit)}`;
+  const status = boundStatus ?? fieldValue(fields, 'cf-cache-status') ?? 'DYNAMIC';
+  return status === 'DYNAMIC' || hasDirective(parseCacheControl(fields), 'no-store')
+    ? null
+    : `cf-cache-status: ${status}`;
 }
 
 /**
  * The path of the pool's health check, which is known to be harmless, or else the root of its first route. A path that is a
- * secret is not used, because the result shows the path.
+ * secret is not used, because the result shows the path. `page` is that root, if a route serves it and it is another path.
  */
-function destinationOf({ request, snapshot, pool, backend }: TestTarget): { path: string; host: string } {
-  const routes = snapshot.config.routes.filter((route) => route.pool === pool.name);
+function destinationOf({ request, snapshot, pool, backend }: TestTarget) {
+  const routes = snapshot.config.routes.filter(
+    (route) => route.pool === pool.name || route.split?.some((part) => part.pool === pool.name),
+  );
   const named = routes.flatMap(({ match }) => match.hosts ?? []).find((host) => !isPattern(host));
   const { health } = pool.config;
   const rules = { stripPathPrefix: '', addPathPrefix: routes[0]?.request.addPathPrefix ?? '' };
+  const root = originTarget('/', rules, backend.basePath);
   const path =
     typeof health?.path === 'string' && health.port === undefined && ['GET', 'HEAD'].includes(health.method)
       ? backend.basePath + health.path
-      : originTarget('/', rules, backend.basePath);
-  return { path, host: named ?? new URL(request.url).host };
+      : root;
+  return {
+    path,
+    page: routes.length > 0 && path !== root ? root : null,
+    host: named ?? new URL(request.url).host,
+  };
 }
 
 async function get(tested: TestTarget, host: string, target: string, accept: string): Promise<Result> {
@@ -95,7 +146,7 @@ async function get(tested: TestTarget, host: string, target: string, accept: str
   const { attemptMs, firstByteMs } = pool.config.timeouts;
   const limitMs = Math.min(attemptMs, firstByteMs, RESPONSE_MS_MAX);
   const controller = new AbortController();
-  const failed = (error: string): Result => ({ accept, status: null, error, cache: 'unknown' });
+  const failed = (error: string): Result => ({ accept, status: null, error, cache: 'unknown', fields: [] });
   try {
     const sent = sendToOrigin({
       // Transports take the method from it, and learn from its `cf` whether they are on Cloudflare.
@@ -117,7 +168,13 @@ async function get(tested: TestTarget, host: string, target: string, accept: str
     const hit =
       backend.binding !== null && mayBeStaticAsset(response.fields) ? 'or-static-asset' : 'answered';
     const isCached = isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'));
-    return { accept, status: response.status, error: null, cache: isCached ? hit : 'not-seen' };
+    return {
+      accept,
+      status: response.status,
+      error: null,
+      cache: isCached ? hit : 'not-seen',
+      fields: response.fields,
+    };
   } catch (error) {
     return failed(failureOf(error).detail);
   } finally {

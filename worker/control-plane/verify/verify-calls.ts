@@ -62,7 +62,7 @@ export const VERIFY_CALLS: readonly Operation[] = [
     method: 'POST',
     path: '/v1/verify/{run}/pools/{pool}/backends/{backend}',
     allowed: [],
-    summary: 'Sends up to four GET requests from the edge to a backend. Does not change its health status.',
+    summary: 'Sends a few GET requests from the edge to a backend. Does not change its health status.',
     responses: { 200: { description: 'The results, including failures.', schema: backendTestSchema } },
     async handle(call) {
       const { request, edge, path } = call;
