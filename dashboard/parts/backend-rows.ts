@@ -16,6 +16,7 @@ export interface BackendRow {
   readonly state: BackendState;
   /** Epoch ms. */
   readonly since: number | null;
+  readonly reason: string;
   readonly isProblem: boolean;
   /** Null if unknown. */
   readonly perSecond: number | null;
@@ -48,19 +49,23 @@ export interface RowInputs {
 
 /** Sorts pools by their worst backend and then by name, and the backends of each pool by state and then by id. */
 export function backendRows({ health, stats, problems, nowMs }: RowInputs): BackendRow[] {
-  const problemSubjects = new Set(problems.map(({ subject }) => subject));
+  const bySubject = new Map(problems.toReversed().map((problem) => [problem.subject, problem]));
   const ten = lastTenSeconds(stats);
   const pools = Object.entries(health.pools).map(([pool, { backends }]) =>
     Object.entries(backends)
       .map(([id, seen]): BackendRow => {
-        const state = stateOf(seen, problemSubjects.has(`${pool}/${id}`), nowMs);
+        const problem = bySubject.get(`${pool}/${id}`);
+        const state = stateOf(seen, problem !== undefined, nowMs);
+        // The health checks of such a backend pass, so their time and reason are not those of its state.
+        const isPassive = state === 'failing' || state === 'ejected';
         const figures = figuresOf(ten, pool, id);
         const attempts = ten === undefined ? null : (figures?.attempts ?? 0);
         return {
           pool,
           id,
           state,
-          since: seen.since,
+          since: isPassive ? (problem?.since ?? null) : seen.since,
+          reason: isPassive ? (problem?.what ?? 'too many requests failed') : seen.reason,
           isProblem: isProblem(state),
           perSecond: attempts === null ? null : attempts / 10,
           failedRatio:

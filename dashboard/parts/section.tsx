@@ -9,10 +9,19 @@ export interface SectionProps {
   /** CSS classes in addition to the section's own. */
   readonly class?: string;
   readonly error?: ApiError | null;
+  /** Its data has not arrived yet. */
+  readonly isLoading?: boolean;
   readonly children?: ComponentChildren;
 }
 
-export function Section({ title, note, class: more = '', error = null, children }: SectionProps) {
+export function Section({
+  title,
+  note,
+  class: more = '',
+  error = null,
+  isLoading = false,
+  children,
+}: SectionProps) {
   return (
     <section class={`section ${more}`}>
       <header>
@@ -20,10 +29,12 @@ export function Section({ title, note, class: more = '', error = null, children 
         {note !== undefined && <p class="note">{note}</p>}
       </header>
       {error !== null && error.status !== 0 && <Failure error={error} />}
-      {children}
+      {isLoading && error === null ? <Loading /> : children}
     </section>
   );
 }
+
+export const Loading = () => <p class="soft">Loading…</p>;
 
 /** Shows the error of a rejected call, with the status, code and request id needed to investigate it. */
 export function Failure({ error }: { readonly error: ApiError }) {

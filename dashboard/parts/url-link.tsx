@@ -9,10 +9,12 @@ export interface UrlLinkProps {
   readonly origin: string | null;
   /** Routes may depend on it. */
   readonly method?: string | undefined;
+  /** Shown in place of the URL, which is an example of it. */
+  readonly endpoint?: string | undefined;
 }
 
-export const UrlLink = ({ url, origin, method = 'GET' }: UrlLinkProps) => (
+export const UrlLink = ({ url, origin, method = 'GET', endpoint = url }: UrlLinkProps) => (
   <a class="cut" href={linkTo('explain', method, url)} title={`Explain ${visible(url)}`}>
-    {visible(withGaps(url.slice(origin?.length ?? 0)))}
+    {visible(withGaps(endpoint.slice(origin?.length ?? 0)))}
   </a>
 );

@@ -54,9 +54,10 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
           web: { backends: [{ id: 'app', url: origin?.url ?? '' }] },
           old: { backends: [{ id: 'gone', url: dead }] },
         },
+        routeDefaults: { pool: 'web' },
         routes: [
           { id: 'checkout', match: { paths: ['/checkout/*'], methods: ['POST'] }, pool: 'web' },
-          { id: 'api', match: { paths: ['/api/*'] }, pool: 'web' },
+          { id: 'api', match: { paths: ['/api/*'] } },
           { id: LONG_ROUTE, match: { paths: ['/old/*'] }, pool: 'old' },
           { id: 'site', pool: 'web', cache: { enabled: true } },
         ],
@@ -139,6 +140,37 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
       for (const part of [status, `${pool}/${backend}`, error?.detail]) expect(text).toContain(`${part}`);
     }
     await expectSoundPage(page, 'diagnosis-traffic');
+  });
+
+  it('groups URLs with ids, and counts by backend and by status class', async () => {
+    await open('traffic');
+    await expect.poll(() => numbersOf('Responses by status', 'site'), POLL).toEqual([35, 0, 0, 1]);
+    expect((await numbersOf('Backends', 'old/gone'))[1]).toBe(100);
+    await section('Slowest URLs').getByRole('link', { name: '/products/{id}' }).waitFor();
+  });
+
+  it('finds a failed request by its id', async () => {
+    const { failures } = await product.api.traffic({ limit: 15 });
+    await open('traffic');
+    await page.getByLabel('Request id').fill(failures.find(({ backend }) => backend === 'gone')?.id ?? '');
+    await page.keyboard.press('Enter');
+    expect(await page.getByRole('list', { name: 'Found request' }).innerText()).toMatch(
+      /\/old\/page.*old\/gone/s,
+    );
+    await expectSoundPage(page, 'diagnosis-request');
+  });
+
+  it('lists the routes in their order, with what they inherit', async () => {
+    await open('configuration');
+    const rows = page.getByRole('list', { name: 'Routes' }).getByRole('listitem');
+    await expect
+      .poll(() => rows.allInnerTexts(), POLL)
+      .toEqual(
+        [/checkout.*POST.*\/checkout\/\*.*web/s, /api.*web/s, /legacy.*pool old/s, /site.*Caches.*web/s].map(
+          (one) => expect.stringMatching(one),
+        ),
+      );
+    await expectSoundPage(page, 'diagnosis-routes');
   });
 
   it('shows each latency in its own column', async () => {

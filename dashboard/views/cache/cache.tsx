@@ -97,7 +97,7 @@ function Routes() {
   const { value } = useFeed(stats);
   const routes = Object.entries(value?.totals.routes ?? {}).sort(([, a], [, b]) => b.requests - a.requests);
   return (
-    <Section title="Routes" note={<Since at={value?.since} />}>
+    <Section title="Routes" note={<Since at={value?.since} />} isLoading={value === null}>
       {routes.length === 0 ? (
         <p class="soft">No requests yet.</p>
       ) : (
@@ -133,7 +133,7 @@ function Routes() {
 function Totals() {
   const { value } = useFeed(stats);
   return (
-    <Section title="Outcomes" note={<Since at={value?.since} />}>
+    <Section title="Outcomes" note={<Since at={value?.since} />} isLoading={value === null}>
       <table>
         <tbody>
           {outcomesOf(value?.totals ?? { cache: {} }).map(({ outcome, line, meaning, requests, ratio }) => (

@@ -25,7 +25,7 @@ export function TopUrls({ onPurge }: DemandProps) {
   const urls = value?.urls.slice(0, SHOWN) ?? [];
   const origin = sharedOrigin(urls.map(({ url }) => url));
   return (
-    <Section title="Top URLs" note={<Since at={value?.since} />} error={error}>
+    <Section title="Top URLs" note={<Since at={value?.since} />} error={error} isLoading={value === null}>
       {value !== null && urls.length === 0 && (
         <p class="soft">No requests to cached routes in the last 30 minutes.</p>
       )}
@@ -43,7 +43,7 @@ export function TopTags({ onPurge }: DemandProps) {
   const { value, error } = useFeed(cacheUse);
   const tags = value?.tags.slice(0, SHOWN) ?? [];
   return (
-    <Section title="Top tags" note={<Since at={value?.since} />} error={error}>
+    <Section title="Top tags" note={<Since at={value?.since} />} error={error} isLoading={value === null}>
       {value !== null && tags.length === 0 && (
         <p class="soft">
           No tagged responses were requested. Origins set tags in the{' '}

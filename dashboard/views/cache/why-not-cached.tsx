@@ -19,7 +19,12 @@ export function NotCachedUrls() {
   const origin = sharedOrigin(urls.map(({ url }) => url));
   const { shown, showAll } = useShown(urls, URLS_SHOWN, 'top URLs');
   return (
-    <Section title="Why not cached, by URL" note={<Since at={value?.notCached?.since} />} error={error}>
+    <Section
+      title="Why not cached, by URL"
+      note={<Since at={value?.notCached?.since} />}
+      error={error}
+      isLoading={value === null}
+    >
       {value?.notCached !== undefined && urls.length === 0 && (
         <p class="soft">No uncacheable responses on cached routes in the last 30 minutes.</p>
       )}

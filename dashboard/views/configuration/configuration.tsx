@@ -1,4 +1,4 @@
-// The Configuration view: an editor with an inline diff, a preview of the change, and the history.
+// The Configuration view: the routes, an editor with an inline diff, a preview of the change, and the history.
 
 import type { ConfigVersion } from '../../../core/api/config.ts';
 import { config } from '../../api/feeds.ts';
@@ -8,15 +8,17 @@ import { authorText } from '../../words/authors.ts';
 import { WallClock } from '../../words/times.ts';
 import { Edit } from './edit.tsx';
 import { History } from './history.tsx';
+import { RouteList } from './route-list.tsx';
 
 const clock = new WallClock();
 
 export function Configuration({ chosen: [chosen] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(config);
-  if (value === null) return <Section title="Configuration" error={error} />;
+  if (value === null) return <Section title="Configuration" error={error} isLoading />;
   return (
     <>
       <Title current={value} />
+      <RouteList key={value.version} version={value.version} />
       <Edit current={value}>
         <History current={value} chosen={chosen} />
       </Edit>

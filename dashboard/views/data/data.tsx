@@ -3,7 +3,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
-import { Failure } from '../../parts/section.tsx';
+import { Failure, Loading } from '../../parts/section.tsx';
 import { EditEntry, NewEntry } from './entry.tsx';
 import { Keys } from './keys.tsx';
 import { parseScope, scopeText } from './scope.ts';
@@ -73,6 +73,7 @@ export function Data({ chosen: [named = '', key] }: { readonly chosen: readonly 
         </form>
       </div>
       {action.error !== null && <Failure error={action.error} />}
+      {named === '' && items === null && action.error === null && <Loading />}
       {named === '' && items?.length === 0 && more === null && (
         <p class="soft">No keys yet. Open a new namespace to create the first one.</p>
       )}

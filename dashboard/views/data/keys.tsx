@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
-import { Failure, Section } from '../../parts/section.tsx';
+import { Failure, Loading, Section } from '../../parts/section.tsx';
 import { bytes, count } from '../../words/numbers.ts';
 import { type Scope, scopeText } from './scope.ts';
 import { usePages } from './use-pages.ts';
@@ -47,6 +47,7 @@ export function Keys({ scope, chosen, round }: KeysProps) {
           </a>
         )}
       </form>
+      {items === null && action.error === null && <Loading />}
       {items?.length === 0 && more === null && (
         <p class="soft">
           {search.prefix === '' ? 'No keys.' : `No key starts with “${plain(search.prefix)}”.`}

@@ -45,9 +45,9 @@ export function Backends() {
               <th>Backend</th>
               <th>State</th>
               <th class="num">Requests/s</th>
-              <th class="num wide">Failed</th>
+              <th class="num">Failed</th>
               <th class="num wide">p50 ms</th>
-              <th class="num">p99 ms</th>
+              <th class="num wide">p99 ms</th>
               <th class="num wide">In flight</th>
             </tr>
           </thead>
@@ -100,9 +100,9 @@ function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst:
         <State state={state} />
       </td>
       <td class="num">{formatDecimal(perSecond)}</td>
-      <td class="num wide">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
+      <td class="num">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
       <td class="num wide">{formatDecimal(p50Ms)}</td>
-      <td class="num">{formatDecimal(p99Ms)}</td>
+      <td class="num wide">{formatDecimal(p99Ms)}</td>
       <td class="num wide">{formatInteger(inFlight)}</td>
     </tr>
   );

@@ -65,7 +65,8 @@ export function BackendPanel(props: BackendPanelProps) {
 
 function Facts({ row, backend, health }: Pick<BackendPanelProps, 'row' | 'backend' | 'health'>) {
   const nowMs = useNow();
-  const { since, reason, ejectedUntil, vantages } = health;
+  const { since, reason } = row;
+  const { ejectedUntil, vantages } = health;
   return (
     <dl class="facts">
       <dt>State</dt>

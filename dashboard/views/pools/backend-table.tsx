@@ -51,8 +51,8 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
             <th class="wide">Since</th>
             <th class="num">Traffic share</th>
             <th class="num wide">Configured</th>
-            <th class="num">p99 ms</th>
-            <th class="num wide">Failed</th>
+            <th class="num wide">p99 ms</th>
+            <th class="num">Failed</th>
             <th class="num wide">In flight</th>
           </tr>
         </thead>
@@ -109,8 +109,8 @@ function Backend({ row, isChosen, share, configured, scale, nowMs }: BackendProp
         <span class="share">{percent(share)}</span>
       </td>
       <td class="num wide">{percent(configured)}</td>
-      <td class="num">{formatDecimal(p99Ms)}</td>
-      <td class="num wide">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
+      <td class="num wide">{formatDecimal(p99Ms)}</td>
+      <td class="num">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
       <td class="num wide">{formatInteger(inFlight)}</td>
     </tr>
   );

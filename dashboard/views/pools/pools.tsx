@@ -20,7 +20,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
   const pools = document.value?.config.pools ?? {};
   const names = Object.keys(pools);
   if (document.value === null || seen.value === null) {
-    return <Section title="Pools" error={document.error ?? seen.error} />;
+    return <Section title="Pools" error={document.error ?? seen.error} isLoading />;
   }
   if (names.length === 0) return <NoPool />;
   const firstProblem = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));

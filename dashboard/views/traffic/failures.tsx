@@ -29,7 +29,13 @@ export function Failures({ failures }: { readonly failures: readonly RequestLine
   );
 }
 
-function FailedRequest({ line, origin }: { readonly line: RequestLine; readonly origin: string | null }) {
+export function FailedRequest({
+  line,
+  origin,
+}: {
+  readonly line: RequestLine;
+  readonly origin: string | null;
+}) {
   const { at, id, status, method, url, durationMs, pool, backend, error } = line;
   return (
     <li>

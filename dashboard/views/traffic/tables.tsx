@@ -1,5 +1,7 @@
-// The Traffic view's tables: failures and latency by route, and the URLs that fail most or are slowest.
+// The Traffic view's tables: failures and latency by route and backend, and the URLs that fail most or are slowest.
 import type { Traffic, UrlTraffic } from '../../../core/api/diagnostics.ts';
+import { plain } from '../../../core/text/plain-text.ts';
+import { linkTo } from '../../browser/route.ts';
 import { RouteName } from '../../parts/route-name.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
@@ -39,6 +41,83 @@ export function Routes({ traffic: { routes } }: TableProps) {
               <ErrorRatio {...one} />
               <td class="num wide">{formatDecimal(one.p50Ms)}</td>
               <td class="num">{formatDecimal(one.p99Ms)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {showAll}
+    </Section>
+  );
+}
+
+const STATUS_CLASSES = ['2xx', '3xx', '4xx', '5xx'];
+
+export function Statuses({ traffic: { routes } }: TableProps) {
+  const errorsOf = ({ statuses = {} }: Traffic['routes'][number]) =>
+    (statuses['4xx'] ?? 0) + (statuses['5xx'] ?? 0);
+  const { shown, showAll } = useShown(
+    routes.toSorted((a, b) => errorsOf(b) - errorsOf(a)),
+    SHOWN,
+    'routes',
+  );
+  return (
+    <Section title="Responses by status" note="most 4xx and 5xx first">
+      <table>
+        <thead>
+          <tr>
+            <th>Route</th>
+            {STATUS_CLASSES.map((name) => (
+              <th key={name} class="num">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map(({ route, statuses = {} }) => (
+            <tr key={route}>
+              <th scope="row" class="free">
+                <RouteName route={route} />
+              </th>
+              {STATUS_CLASSES.map((name) => (
+                <td key={name} class={`num ${statuses[name] ? '' : 'soft'}`}>
+                  {formatInteger(statuses[name] ?? 0)}
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {showAll}
+    </Section>
+  );
+}
+
+export function Backends({ traffic: { backends = [] } }: TableProps) {
+  const { shown, showAll } = useShown(backends, SHOWN, 'backends');
+  if (shown.length === 0) return null;
+  return (
+    <Section title="Backends" note="most failures first">
+      <table>
+        <thead>
+          <tr>
+            <th>Backend</th>
+            <th class="num">Requests</th>
+            <th class="num">Error ratio</th>
+            <th class="num wide">Mean ms</th>
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map((one) => (
+            <tr key={`${one.pool}/${one.backend}`}>
+              <th scope="row" class="free">
+                <a class="cut" href={linkTo('pools', one.pool, one.backend)}>
+                  {plain(`${one.pool}/${one.backend}`)}
+                </a>
+              </th>
+              <td class="num">{formatInteger(one.requests)}</td>
+              <ErrorRatio {...one} />
+              <td class="num wide">{formatInteger(one.meanMs)}</td>
             </tr>
           ))}
         </tbody>
@@ -124,10 +203,15 @@ interface UrlCellsProps {
   readonly method?: string | undefined;
 }
 
-const UrlCells = ({ row: { url, route, requests }, origin, method }: UrlCellsProps) => (
+const UrlCells = ({ row: { url, endpoint, route, requests }, origin, method }: UrlCellsProps) => (
   <>
     <th scope="row" class="free">
-      <UrlLink url={url} origin={origin} method={method} />
+      <UrlLink url={url} origin={origin} method={method} endpoint={endpoint} />
+      {endpoint && (
+        <p class="soft small">
+          <span class="cut">such as {plain(url.slice(origin?.length ?? 0))}</span>
+        </p>
+      )}
     </th>
     <td class="wide named">
       <RouteName route={route} />

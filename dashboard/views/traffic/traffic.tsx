@@ -1,12 +1,13 @@
-// The Traffic view: what fails and what is slow, by route and by URL. Its link names the window: `#traffic/60`.
+// The Traffic view: what fails and what is slow, by route, backend and URL. Its link names the window: `#traffic/60`.
 import { traffic } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
-import { Failure } from '../../parts/section.tsx';
+import { Failure, Loading } from '../../parts/section.tsx';
 import { Since } from '../../parts/since.tsx';
 import { ownValue } from '../../plots/series.ts';
 import { Failures } from './failures.tsx';
-import { FailingUrls, Routes, SlowUrls } from './tables.tsx';
+import { FindRequest } from './find-request.tsx';
+import { Backends, FailingUrls, Routes, SlowUrls, Statuses } from './tables.tsx';
 
 const DEFAULT_MINUTES = 15;
 
@@ -32,13 +33,17 @@ export function Traffic({ chosen: [wanted = ''] }: { readonly chosen: readonly s
           <Since at={value?.since} />
         </p>
       </div>
+      <FindRequest />
+      {value === null && error === null && <Loading />}
       {error !== null && error.status !== 0 && <Failure error={error} />}
       {value?.since === null && <p class="soft">No requests in this time.</p>}
       {value !== null && value.since !== null && (
         <div class="split">
           <div class="stack">
             <Routes traffic={value} />
+            <Backends traffic={value} />
             <FailingUrls traffic={value} />
+            <Statuses traffic={value} />
             <SlowUrls traffic={value} />
             <p class="soft small">
               A request has failed if its status is 5xx or its body was truncated. Latency ends with the

@@ -80,6 +80,7 @@ describe('the sentences of the status', () => {
     expect(
       headlineOf('Backend demo/b is unhealthy: 2 probes failed, the last: refused (and 3 more problems)'),
     ).toBe('Backend demo/b is unhealthy, and 3 more problems');
+    expect(headlineOf('Serving, with a warning: slow (and 1 more warning)')).toBe('Serving, with 2 warnings');
     expect(headlineOf('All is well')).toBe('All is well');
     expect(headlineOf('Serving, with a warning: a request to backend x failed: timeout')).toBe(
       'Serving, with a warning',

@@ -4,11 +4,13 @@
 import * as z from 'zod';
 import { type ConfigHistory, configVersionSchema, historySchema } from '../../../core/api/config.ts';
 import { asSavedVersion } from '../../../core/config/read-document.ts';
+import { withRouteDefaults } from '../../../core/config/route-defaults.ts';
 import { callDirectory } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
+import { flag } from '../../api/validate.ts';
 import { changeConfig, changeHeaders, changeQuery, versionResponses } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
@@ -95,6 +97,9 @@ export const CONFIG_CALLS: readonly Operation[] = [
     path: '/v1/config/versions/{version}',
     allowed: ['read'],
     summary: 'One version.',
+    query: z.object({
+      effective: flag.optional().meta({ description: '1: with `routeDefaults` merged into the routes.' }),
+    }),
     responses: { 200: { description: 'That version.', schema: configVersionSchema } },
     async handle(call) {
       const text = call.path.version ?? '';
@@ -104,9 +109,12 @@ export const CONFIG_CALLS: readonly Operation[] = [
           ? null
           : await callDirectory(call, 'read the history', (directory) => directory.version(number));
       if (!found) throw new Problem('not-found', `Configuration version ${text} not found`);
+      const config = call.query.effective
+        ? (withRouteDefaults(found.config) as typeof found.config)
+        : found.config;
       return (
         notModified(call.request, found.version) ??
-        json(visibleVersion(call, found), versionTag(found.version))
+        json(visibleVersion(call, { ...found, config }), versionTag(found.version))
       );
     },
   }),
