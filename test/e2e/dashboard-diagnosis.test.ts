@@ -149,6 +149,23 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     await section('Slowest URLs').getByRole('link', { name: '/products/{id}' }).waitFor();
   });
 
+  it.each([
+    ['traffic/30', 'traffic'],
+    ['data', 'namespaces'],
+    ['cache', 'cache'],
+  ])('says that %s is loading', async (view, path) => {
+    const { promise: isSeen, resolve } = Promise.withResolvers<void>();
+    await page.route(
+      ({ pathname }) => pathname.endsWith(`/v1/${path}`),
+      (route) => isSeen.then(() => route.continue()),
+      { times: 1 },
+    );
+    await open(view);
+    await page.getByRole('main').getByText('Loading…').first().waitFor();
+    resolve();
+    await page.getByRole('main').getByText('Loading…').first().waitFor({ state: 'detached' });
+  });
+
   it('finds a failed request by its id', async () => {
     const { failures } = await product.api.traffic({ limit: 15 });
     await open('traffic');
@@ -171,6 +188,9 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
         ),
       );
     await expectSoundPage(page, 'diagnosis-routes');
+    await open('pools/old/gone');
+    await section('gone').waitFor();
+    await expectSoundPage(page, 'diagnosis-pools');
   });
 
   it('shows each latency in its own column', async () => {

@@ -7,7 +7,7 @@ import { Since } from '../../parts/since.tsx';
 import { ownValue } from '../../plots/series.ts';
 import { Failures } from './failures.tsx';
 import { FindRequest } from './find-request.tsx';
-import { Backends, FailingUrls, Routes, SlowUrls, Statuses } from './tables.tsx';
+import { Tables } from './tables.tsx';
 
 const DEFAULT_MINUTES = 15;
 
@@ -40,11 +40,7 @@ export function Traffic({ chosen: [wanted = ''] }: { readonly chosen: readonly s
       {value !== null && value.since !== null && (
         <div class="split">
           <div class="stack">
-            <Routes traffic={value} />
-            <Backends traffic={value} />
-            <FailingUrls traffic={value} />
-            <Statuses traffic={value} />
-            <SlowUrls traffic={value} />
+            <Tables traffic={value} />
             <p class="soft small">
               A request has failed if its status is 5xx or its body was truncated. Latency ends with the
               response headers. A URL's figures leave out cache hits.

@@ -168,6 +168,16 @@ describe('the rows of backends', () => {
     ]);
   });
 
+  it("have the time and reason of a failing backend's problem, not of its health check", () => {
+    const failing = backendRows({
+      health,
+      stats: null,
+      problems: [{ ...problem, since: 7, what: 'fails' }],
+      nowMs: 0,
+    });
+    expect(failing.find(({ id }) => id === 'a-10')).toMatchObject({ since: 7, reason: 'fails' });
+  });
+
   it('have the figures of ten whole seconds, by the second', () => {
     expect(rows[0]).toMatchObject({ perSecond: 4, failedRatio: 0.1, p99Ms: 9, inFlight: 3 });
     expect(rows[4]).toMatchObject({ perSecond: 0, failedRatio: null, p99Ms: null, inFlight: 0 });
