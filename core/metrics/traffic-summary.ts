@@ -157,11 +157,8 @@ export class TrafficSummary {
 
   addNotCached(route: string, url: string, count: ReasonCount): void {
     addReason(this.#routeCounts(route), count, ROUTE_REASONS_MAX);
-    addReason(
-      this.#urlCounts({ route, url, isGrouped: endpointOf(url) !== url || undefined }),
-      count,
-      URL_REASONS_MAX,
-    );
+    const isGrouped = endpointOf(url) !== url || undefined;
+    addReason(this.#urlCounts({ route, url, isGrouped }), count, URL_REASONS_MAX);
   }
 
   /** `other` must not be older than this summary. O(its size). */
@@ -214,15 +211,7 @@ export class TrafficSummary {
     const route = this.#routes.size < ROUTES_MAX || this.#routes.has(name) ? name : OTHER;
     let counts = this.#routes.get(route);
     if (counts === undefined) {
-      counts = {
-        route,
-        requests: 0,
-        failed: 0,
-        lastFailedAt: 0,
-        reasons: [],
-        durations: new Map(),
-        statuses: {},
-      };
+      counts = { ...noCounts(route), durations: new Map(), statuses: {} };
       this.#routes.set(route, counts);
     }
     return counts;
@@ -234,13 +223,9 @@ export class TrafficSummary {
     return [this.#urlCounts({ route, url, isGrouped: true }), this.#urlCounts({ route, url, endpoint })];
   }
 
-  #urlCounts({
-    route,
-    url: fullUrl,
-    endpoint,
-    isGrouped,
-  }: Pick<UrlCounts, 'route' | 'url' | 'endpoint' | 'isGrouped'>): UrlCounts {
-    const url = boundedName(fullUrl);
+  #urlCounts(name: Pick<UrlCounts, 'route' | 'url' | 'endpoint' | 'isGrouped'>): UrlCounts {
+    const { route, endpoint, isGrouped } = name;
+    const url = boundedName(name.url);
     // A client can request the endpoint's very text, so it has a key of another form.
     const key = endpoint === undefined ? `${route} ${url}` : `${route}\n${endpoint}`;
     let counts = this.#urls.get(key);
@@ -249,22 +234,13 @@ export class TrafficSummary {
       const kept = new Set(this.#leaders(2 * RANKED_MAX));
       this.#urls = new Map([...this.#urls].filter(([, one]) => kept.has(one)));
     }
-    counts = {
-      route,
-      url,
-      endpoint,
-      isGrouped,
-      requests: 0,
-      failed: 0,
-      lastFailedAt: 0,
-      reasons: [],
-      totalMs: 0,
-      maxMs: 0,
-    };
+    counts = Object.assign(noCounts(route), { url, endpoint, isGrouped, totalMs: 0, maxMs: 0 });
     this.#urls.set(key, counts);
     return counts;
   }
 }
+
+const noCounts = (route: string): Counts => ({ route, requests: 0, failed: 0, lastFailedAt: 0, reasons: [] });
 
 function addStatuses({ statuses }: RouteCounts, added: RouteCounts['statuses']): void {
   for (const [name, count] of Object.entries(added)) statuses[name] = (statuses[name] ?? 0) + count;

@@ -127,7 +127,11 @@ function outlierFault(
   { events, nowMs }: StatusInputs,
 ): BackendFault | null {
   // A backend that is down or too slow has a more exact message.
-  if (fault !== null && fault.type !== 'failing' && (fault.type !== 'ejected' || fault.isSlow)) return null;
+  if (
+    fault &&
+    (isError(fault) || (fault.type === 'down' ? fault.event : fault.type === 'ejected' && fault.isSlow))
+  )
+    return null;
   if (attempts.hasRecovered(backend.id, nowMs)) return null;
   const subject = `${pool}/${backend.id}`;
   const latest = (type: EventType, matches: (detail: ReturnType<typeof detailOf>) => boolean) =>

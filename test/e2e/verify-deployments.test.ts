@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { repository } from '../../local/support/repository.ts';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { ApiClient } from '../../worker/api/client.ts';
@@ -48,6 +49,16 @@ describe('on the Cloudflare emulation', () => {
     expect(detailOf('backend web/b1')).toBe(detailOf('backend web/b0'));
   });
 
+  it('passes with slices in a bucket', async () => {
+    const routes = [{ id: 'all', pool: 'web', cache: { enabled: true, maxSlicedBytes: 2 ** 30 } }];
+    await product.configure({
+      pools: { web: { backends: [{ id: 'a', url: 'http://direct.example.com' }] } },
+      routes,
+    });
+    const { failed, passed, stdout } = await verifyAt(product.url, product.adminToken);
+    expect([failed, passed], stdout).toEqual([[], expect.arrayContaining(['slices'])]);
+  });
+
   it("fails backends that Cloudflare cannot or may not reach, and one behind another zone's cache", async () => {
     await product.network?.name('worker.example.com', {
       port: product.origins[0]?.port ?? 0,
@@ -60,12 +71,13 @@ describe('on the Cloudflare emulation', () => {
 });
 
 it('fails a bound Worker with a cache, and leaves one open whose hits may be static assets', async () => {
-  const [cached, uncached, assets] = await Promise.all([
+  const [cached, uncached, assets, denying] = await Promise.all([
     startOrigin({ scripts: [{ answer: ['200', 'Cache-Control: max-age=600'] }] }),
     startOrigin({ scripts: [{ answer: ['200', 'Cache-Control: no-store'] }] }),
     startOrigin({
       scripts: [{ answer: ['200', 'Cache-Control: max-age=600', 'ETag: "a"', 'CF-Cache-Status: HIT'] }],
     }),
+    startOrigin({ scripts: [{ answer: ['401', 'CF-Cache-Status: MISS'] }] }),
   ]);
   const verifyBound = async (boundWorkersCache: boolean, bound: Readonly<Record<string, RunningOrigin>>) => {
     const backends = Object.keys(bound).map((id) => ({
@@ -92,23 +104,47 @@ it('fails a bound Worker with a cache, and leaves one open whose hits may be sta
       failed: ['cache-behind web/cached', 'cache-before-auth web/cached'],
       notChecked: ['method BAN'],
     });
-    expect(await verifyBound(false, { assets })).toMatchObject({
-      failed: ['cache-before-auth web/assets'],
+    expect(await verifyBound(false, { assets, denying })).toMatchObject({
+      failed: ['cache-before-auth web/assets', 'cache-before-auth web/denying'],
       notChecked: ['method BAN', 'cache-behind web/assets'],
     });
   } finally {
-    await Promise.all([cached, uncached, assets].map((origin) => origin.stop()));
+    await Promise.all([cached, uncached, assets, denying].map((origin) => origin.stop()));
   }
 });
 
 describe('on miniflare', () => {
-  async function verifyWithout(binding: string) {
+  async function verifyWithout(binding: string, document?: ConfigDocument) {
     const config = join(folder, `${binding}.toml`);
     const whole = readFileSync(join(repository, 'wrangler.toml'), 'utf8');
     writeFileSync(config, whole.replace(`name = "${binding}"`, 'name = "MISSPELLED"'));
-    const worker = await bundleOnMiniflare(await bundleOf(undefined), config, { ROUNDEL_ADMIN_TOKEN: TOKEN });
-    return verifyAt(worker.url, TOKEN).finally(() => worker.stop());
+    const worker = await bundleOnMiniflare(
+      await bundleOf(undefined),
+      config,
+      { ROUNDEL_ADMIN_TOKEN: TOKEN },
+      [],
+    );
+    try {
+      const api = new ApiClient({ baseUrl: `${worker.url}/_roundel`, token: TOKEN, fetch });
+      if (document) {
+        await api.putConfig(document);
+        await waitUntil(async () => (await api.explain({ url: worker.url })).configVersion > 1);
+      }
+      return await verifyAt(worker.url, TOKEN);
+    } finally {
+      await worker.stop();
+    }
   }
+
+  it('names the missing bucket for slices', async () => {
+    const routes = [{ id: 'all', pool: 'web', cache: { enabled: true, maxSlicedBytes: 2 ** 30 } }];
+    const { failed, detailOf } = await verifyWithout('ROUNDEL_SLICES', {
+      pools: { web: { backends: [] } },
+      routes,
+    });
+    expect(failed).toEqual(['bindings', 'slices', 'pool web', 'status']);
+    expect(detailOf('bindings')).toContain('slices');
+  });
 
   it('names a missing binding that no request needs yet', async () => {
     const { failed, notChecked, detailOf, stdout } = await verifyWithout('HEALTH_MONITOR');

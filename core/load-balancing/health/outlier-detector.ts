@@ -119,7 +119,10 @@ export class OutlierDetector {
       // A spared backend keeps its counts, so that it is ejected as soon as there is more evidence.
       const passesProbes = hasProbes && isUsable(found);
       // Without probes, an outage looks like a broken URL, and must still reach the fallback pool.
-      const mayBeUrl = passesProbes || (!hasProbes && this.#log.isBrokenUrl(this.#hasFallback));
+      const isRate = cause === 'success-rate' || (cause === 'failure-ratio' && !this.#hasFallback);
+      const mayBeUrl = hasProbes
+        ? passesProbes
+        : requested !== null && (isRate || this.#log.isBrokenUrl(this.#hasFallback));
       const others = this.#eligible.filter((other) => other !== found);
       const isSpared =
         (mayBeUrl && !this.#isToBlame(found, cause, nowMs, isUsable)) ||

@@ -23,15 +23,13 @@ export function recordRequest(
   if (ownError !== null) reportError(incoming, route, ownError, endedAt);
   else if (status >= 500 && ctx?.route.errorPages && state.id !== null) {
     // The page may show the id, and the list of the latest failures is short.
-    const { code, detail } = causeOfStatus(state, status);
-    const failed = {
-      at: endedAt,
-      id: state.id,
-      route,
-      code,
-      detail: backend ? `${pool}/${backend}: ${detail}` : detail,
-    };
-    edge.telemetry.failure(failed, executionCtx, 'error-page-served');
+    const { code, detail: cause } = causeOfStatus(state, status);
+    const detail = backend ? `${pool}/${backend}: ${cause}` : cause;
+    edge.telemetry.failure(
+      { at: endedAt, id: state.id, route, code, detail },
+      executionCtx,
+      'error-page-served',
+    );
   }
   // The operator must learn of a failure that a fallback page hides from the client.
   const replaced = rewritten?.replacedError ?? null;

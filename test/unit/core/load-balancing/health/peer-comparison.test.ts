@@ -134,6 +134,13 @@ describe('no backend is ejected', () => {
     expect(play({ statusOf: broken(500), ...site })).toMatchObject({ ejected: [], failures: 200 });
   });
 
+  it('if a hashed URL is most of the traffic of a busy pool without probes', () => {
+    const urlOf = (n: number) => (n % 10 === 0 ? slug(n) : '/broken');
+    expect(play({ statusOf: broken(500), urlOf, hashBy: 'url', gapMs: 1, hasProbes: false }).ejected).toEqual(
+      [],
+    );
+  });
+
   it('for sticky clients that every backend would fail', () => {
     const clientOf = (n: number) => (n % 4 === 0 ? 'bot' : `client ${n}`);
     const statusOf: Site['statusOf'] = (_, __, client) => (client === 'bot' ? 500 : 200);
