@@ -27,6 +27,7 @@ const ON_CLOUDFLARE = [
   'attacks',
   'data-plane-{attempts,cache*,forwarding}',
   'site-rules',
+  'sliced-streams',
 ];
 const ALL_ON_CLOUDFLARE = [
   'access-*',
@@ -40,7 +41,7 @@ const ALL_ON_CLOUDFLARE = [
   'rate-limits*',
   'redis-{clients,rest}',
   'site-rules*',
-  'sliced-responses',
+  'sliced-{responses,streams}',
   'streams',
 ];
 

@@ -86,7 +86,7 @@ const ADVICE = {
   ],
   'unstable-etag': [
     'Twice within a minute, the origin did not send a slice of the version that it had announced.',
-    'Make all backends answer range requests, with the same `ETag` for the same file.',
+    'Make each backend answer range requests, with the same `ETag` for the same file.',
   ],
   'slice-failed': [
     'The origin did not deliver a slice, so the request passed through.',

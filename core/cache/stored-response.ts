@@ -10,6 +10,8 @@ export interface SlicedBody {
   /** Random, and part of each slice's name. */
   readonly generation: string;
   readonly bytes: number;
+  /** The id of the backend that sent the head. Others may give the same file another ETag. Absent in heads of 0.3.0. */
+  readonly backend?: string;
 }
 
 /** A client as far as origins tell clients apart without knowing who they are (storing/fetcher.ts). */

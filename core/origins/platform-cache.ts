@@ -12,6 +12,18 @@ import { type Fields, fieldValue } from '../http/fields.ts';
 export const UNCACHED = { cacheTtlByStatus: { '100-599': -1 } } as const;
 
 /**
+ * Set in addition for a request with a range or a condition. A TTL applies only to the response: the cache would still
+ * ask the origin for the whole file, if it has a known extension (cache/reference/range-requests). The runtime turns
+ * `cache: 'no-store'` into this (workerd, api/http.c++), but also adds `Cache-Control: no-cache`, to which Express and
+ * other origins never respond with 304.
+ */
+export const BYPASSED = { cacheLevel: 'bypass' } as const;
+
+export function hasRangeOrCondition(fields: Fields): boolean {
+  return fields.some(([name]) => name === 'range' || name.startsWith('if-'));
+}
+
+/**
  * Values of CF-Cache-Status (cache/concepts/cache-responses). With EXPIRED, MISS, BYPASS or DYNAMIC the response came
  * from the origin.
  */

@@ -159,9 +159,7 @@ function projectFiles(context: InitContext, name: string): Record<string, string
     file,
     read(EXAMPLE, file)
       .replace('name = "own-worker"', `name = "${name}"`)
-      .replace(/^# \[vars\]\n# ROUNDEL_HOME = .*/m, (lines) =>
-        home ? `[vars]\nROUNDEL_HOME = "${home}"` : lines,
-      ),
+      .replace(/^# ROUNDEL_HOME = .*/m, (line) => (home ? `ROUNDEL_HOME = "${home}"` : line)),
   ]);
   return {
     ...Object.fromEntries(example),

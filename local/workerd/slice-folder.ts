@@ -32,17 +32,18 @@ export class SliceFolder {
   }
 
   /** Finds the files that it does not know: those of earlier runs, and those that a killed workerd left half written. */
-  scan(): Promise<void> {
-    return this.#inTurn(async () => {
-      const list = (folder: string) => readdir(join(this.#path, folder)).catch(() => []);
-      const found: { name: string; size: number; usedAt: number }[] = [];
-      for (const generation of await list('')) {
-        for (const index of await list(generation)) {
-          const name = `${generation}/${index}`;
-          const file = this.#sizes.has(name) ? null : await lstat(join(this.#path, name)).catch(ignore);
-          if (file?.isFile()) found.push({ name, size: file.size, usedAt: file.mtimeMs });
-        }
+  async scan(): Promise<void> {
+    const list = (folder: string) => readdir(join(this.#path, folder)).catch(() => []);
+    const found: { name: string; size: number; usedAt: number }[] = [];
+    for (const generation of await list('')) {
+      for (const index of await list(generation)) {
+        const name = `${generation}/${index}`;
+        const file = this.#sizes.has(name) ? null : await lstat(join(this.#path, name)).catch(ignore);
+        if (file?.isFile()) found.push({ name, size: file.size, usedAt: file.mtimeMs });
       }
+    }
+    // Reading a large folder takes seconds, so only the merge holds up writes.
+    await this.#inTurn(async () => {
       const known = this.#sizes;
       this.#sizes = new Map();
       this.#bytes = 0;

@@ -1,5 +1,5 @@
 // The service at which all workerd processes ask for room before they write a slice, and report the slices that they
-// use (worker/data-plane/slices/slice-store.ts). The bytes do not pass through it. It listens on a loopback port,
+// use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it. It listens on a loopback port,
 // because a full disk may have no space for a Unix socket.
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';

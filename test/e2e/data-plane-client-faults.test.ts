@@ -58,8 +58,8 @@ const FILM_BYTES = 8 * SLICE_BYTES;
 
 /** Sends all slices but the last. */
 function sendFilm(range: string | undefined, response: ServerResponse): void {
-  const [first = 0, last = FILM_BYTES - 1] = range?.match(/\d+/g)?.map(Number) ?? [];
-  if (first === FILM_BYTES - SLICE_BYTES) return void response.destroy();
+  const [first, last] = [Number(range?.match(/\d+/)), FILM_BYTES - SLICE_BYTES - 1];
+  if (first > last) return void response.destroy();
   const headers = { etag: '"a"', 'cache-control': 'max-age=600', 'content-length': last - first + 1 };
   response.writeHead(206, { ...headers, 'content-range': `bytes ${first}-${last}/${FILM_BYTES}` });
   response.end(Buffer.alloc(last - first + 1));

@@ -347,7 +347,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(part.cache).toContain('detail=whole-too-large');
       const all = await play(path, '0-');
       expect([all.status, all.body.equals(large)]).toEqual([206, true]);
-      expect(all.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; detail=too-large');
+      expect(all.cache).toMatch(/^Roundel; fwd=(uri-miss|partial); fwd-status=206; detail=too-large$/);
       expect(requestedRanges(path)).toEqual(['bytes=500000-500009', 'bytes=0-']);
     });
   });

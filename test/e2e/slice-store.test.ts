@@ -1,7 +1,8 @@
 // One contract for both slice stores: R2 on miniflare, and workerd's disk service in the state directory.
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isOwnBinding } from '../../core/origins/binding.ts';
 import { onMiniflare } from '../support/on-miniflare.ts';
@@ -10,6 +11,7 @@ import { SLICES_ENTRY, type SliceCalls, sliceCalls } from '../support/slice-call
 import { waitUntil } from '../support/wait-until.ts';
 
 const SLICE = 4 * 1024 * 1024;
+const BLOCK = 131_072;
 const bytesOf = (seed: string, outputLength = SLICE) =>
   createHash('shake128', { outputLength }).update(seed).digest();
 
@@ -18,6 +20,8 @@ interface Subject extends SliceCalls {
   damage(name: string, change: (stored: Buffer) => Buffer): Promise<void>;
   copy(from: string, to: string): Promise<void>;
   remove(name: string): Promise<void>;
+  /** Stores a slice as 0.3.0 did. */
+  putOld(name: string, bytes: Buffer, checksum: number): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -31,6 +35,12 @@ async function onDisk(): Promise<Subject & { folder: string }> {
     damage: async (name, change) => writeFileSync(join(folder, name), change(read(name))),
     copy: async (from, to) => writeFileSync(join(folder, to), read(from)),
     remove: async (name) => rmSync(join(folder, name)),
+    async putOld(name, bytes, checksum) {
+      const trailer = Buffer.alloc(4);
+      trailer.writeUInt32BE(checksum);
+      mkdirSync(dirname(join(folder, name)), { recursive: true });
+      writeFileSync(join(folder, name), Buffer.concat([bytes, trailer]));
+    },
     stop: product.stop,
   };
 }
@@ -49,6 +59,8 @@ async function onR2(): Promise<Subject> {
     damage: (name, change) => rewrite(name, name, change),
     copy: rewrite,
     remove: (name) => bucket.delete(name),
+    putOld: async (name, bytes, checksum) =>
+      void (await bucket.put(name, new Uint8Array(bytes), { customMetadata: { crc32: String(checksum) } })),
     stop: edge.stop,
   };
 }
@@ -59,6 +71,12 @@ const DAMAGE: Record<string, (stored: Buffer) => Buffer> = {
   'last-bit': flip(SLICE - 1),
   'zeroed-page': (stored) => stored.fill(0, 8192, 12288),
   'all-zeros': (stored) => stored.fill(0),
+  'swapped-blocks': (stored) =>
+    Buffer.concat([
+      stored.subarray(BLOCK + 4, 2 * BLOCK + 8),
+      stored.subarray(0, BLOCK + 4),
+      stored.subarray(2 * BLOCK + 8),
+    ]),
   truncated: (stored) => stored.subarray(0, -1),
   emptied: (stored) => stored.subarray(0, 0),
   extended: (stored) => Buffer.concat([stored, Buffer.of(0)]),
@@ -75,21 +93,25 @@ describe.each([
   });
   const holds = async (name: string, bytes: Buffer) => (await store.get(name, bytes.length))?.equals(bytes);
 
-  it.each([1, 70_001, SLICE])('returns a slice of %i bytes, and only for that length', async (length) => {
-    const [name, bytes] = [`sizes/${length}`, bytesOf('sizes', length)];
-    expect(await holds(name, bytes)).toBeUndefined();
-    await store.put(name, bytes);
-    expect(await holds(name, bytes)).toBe(true);
-    for (const other of [length - 1, length + 1]) expect(await store.get(name, other)).toBeUndefined();
-    await store.remove(name);
-    expect(await holds(name, bytes)).toBeUndefined();
-  });
+  it.each([1, 70_001, BLOCK, BLOCK + 1, SLICE])(
+    'returns a slice of %i bytes, and only for that length',
+    async (length) => {
+      const [name, bytes] = [`sizes/${length}`, bytesOf('sizes', length)];
+      expect(await holds(name, bytes)).toBeUndefined();
+      await store.put(name, bytes);
+      expect(await holds(name, bytes)).toBe(true);
+      for (const other of [length - 1 || 3, length + 1]) expect(await store.get(name, other)).toBeUndefined();
+      await store.remove(name);
+      expect(await holds(name, bytes)).toBeUndefined();
+    },
+  );
 
   it.each(Object.entries(DAMAGE))('misses a damaged slice until it is replaced: %s', async (kind, change) => {
     const [name, bytes] = [`${kind}/0`, bytesOf(kind)];
     await store.put(name, bytes);
     await store.damage(name, change);
-    expect(await holds(name, bytes)).toBeUndefined();
+    // R2 refuses a range beyond the end.
+    expect(await holds(name, bytes).catch(() => undefined)).toBeUndefined();
     await store.put(name, bytes);
     expect(await holds(name, bytes)).toBe(true);
   });
@@ -100,6 +122,40 @@ describe.each([
     await store.copy('one/0', name);
     expect(await store.get(name, 100)).toBeUndefined();
     expect(await holds('one/0', bytesOf('one/0', 100))).toBe(true);
+  });
+
+  it('returns any range, as far as its blocks are intact', async () => {
+    const [name, bytes] = ['ranges/0', bytesOf('ranges', 3 * BLOCK + 7)];
+    const gives = async (first: number, last: number, end = last + 1) =>
+      expect((await store.read(name, bytes.length, first, last)).equals(bytes.subarray(first, end))).toBe(
+        true,
+      );
+    await store.put(name, bytes);
+    const ends = [0, BLOCK - 1, BLOCK, 3 * BLOCK - 1, 3 * BLOCK + 6];
+    for (const first of ends) for (const last of ends.filter((one) => one >= first)) await gives(first, last);
+    await store.damage(name, flip(2 * BLOCK - 1));
+    await gives(5, 3 * BLOCK, BLOCK);
+    await gives(2 * BLOCK, 3 * BLOCK);
+  });
+
+  it.each([100, 2 * BLOCK, SLICE])(
+    'reads a slice of %i bytes from 0.3.0, unless it is damaged',
+    async (length) => {
+      const [name, bytes] = [`old/${length}`, bytesOf('old', length)];
+      const checksum = crc32(bytes, crc32(name));
+      await store.putOld(name, flip(length - 1)(Buffer.from(bytes)), checksum);
+      for (const _ of [1, 2]) expect(await store.read(name, length, 5, 9)).toHaveLength(0);
+      await store.putOld(name, bytes, checksum);
+      const ends = await Promise.all([1, 2].map(() => store.read(name, length, length - 9, length - 1)));
+      expect(ends).toEqual([bytes.subarray(-9), bytes.subarray(-9)]);
+      expect(await holds(name, bytes)).toBe(true);
+    },
+  );
+
+  it('lists only the slices of a generation whose writes were completed', async () => {
+    await store.put('listed/0', bytesOf('listed', 2 * BLOCK), 3 * BLOCK);
+    for (const name of ['listed/1', 'listed2/2']) await store.put(name, bytesOf(name, 100));
+    expect([await store.list('listed'), await store.list('none')]).toEqual([['listed/1'], []]);
   });
 
   it('keeps a slice readable while it is written again', async () => {

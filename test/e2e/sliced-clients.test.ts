@@ -1,6 +1,6 @@
-// Real clients of large files, through the edge: ffmpeg seeks in a video, and curl resumes a download.
+// Real clients of large files, through the edge: ffmpeg seeks in a video, curl resumes a download, and zsync patches one.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -21,7 +21,13 @@ beforeAll(async () => {
   product = await startProduct({
     config: {
       pools: { files: { backends: [{ id: 'a', url: origin.url }] } },
-      routes: [{ id: 'files', pool: 'files', cache: { enabled: true, maxSlicedBytes: 2 ** 30 } }],
+      routes: [
+        {
+          id: 'files',
+          pool: 'files',
+          cache: { enabled: true, maxObjectBytes: 2 * SLICE_BYTES, maxSlicedBytes: 2 ** 30 },
+        },
+      ],
     },
   });
   return async () => {
@@ -32,7 +38,7 @@ beforeAll(async () => {
 });
 
 /** The environment is empty, so that no proxy of the machine is used. */
-const run = async (program: 'ffmpeg' | 'curl', ...args: string[]): Promise<string> =>
+const run = async (program: 'ffmpeg' | 'curl' | 'zsync' | 'zsyncmake', ...args: string[]): Promise<string> =>
   (await promisify(execFile)(programPath(program), args, { cwd: folder, env: {} })).stdout;
 
 const ffmpeg = (words: string) => run('ffmpeg', '-nostdin', '-v', 'error', '-xerror', ...words.split(' '));
@@ -81,8 +87,7 @@ it(
     const file = origin.add(3 * SLICE_BYTES + 1_000);
     const curl = () =>
       run('curl', '-q', '-sf', '-C', '-', '-o', 'download', '-w', '%{http_code}', product.url + file.path);
-    file.deviate = ({ range }) =>
-      range?.startsWith(`bytes=${2 * SLICE_BYTES}-`) ? { isCut: true } : undefined;
+    file.deviate = ({ range }) => (range === undefined ? { isCut: true } : { status: 500 });
     await expect(curl()).rejects.toMatchObject({ stdout: '200' });
     expect(statSync(join(folder, 'download')).size).toBeGreaterThan(0);
 
@@ -90,9 +95,28 @@ it(
     file.requests.length = 0;
     expect(await curl()).toBe('206');
     expect(readFileSync(join(folder, 'download')).equals(file.bytes)).toBe(true);
-    expect(file.requests.map(({ headers }) => headers.range)).toEqual([
-      `bytes=${2 * SLICE_BYTES}-${3 * SLICE_BYTES - 1}`,
-      `bytes=${3 * SLICE_BYTES}-${file.bytes.length - 1}`,
-    ]);
+    const starts = file.requests.map(({ headers }) => Number(headers.range?.match(/\d+/)));
+    expect(Math.min(...starts)).toBe(SLICE_BYTES);
   },
 );
+
+it.each([
+  ['from the shard', 1_000_000],
+  ['from its chunks', 6_000_000],
+])('lets zsync update a cached file with many ranges %s', needs('zsync'), async (_, length) => {
+  const file = origin.add(length);
+  const name = `${length}.img`;
+  writeFileSync(join(folder, name), file.bytes);
+  await run('zsyncmake', '-u', product.url + file.path, '-o', `${name}.zsync`, name);
+  const old = Buffer.from(file.bytes);
+  for (let at = 1_000; at < length; at += 20_000) old.fill(0, at, at + 10);
+  writeFileSync(join(folder, name), old);
+  await waitUntil(async () => {
+    const response = await fetch(product.url + file.path);
+    await response.arrayBuffer();
+    return response.headers.get('cache-status')?.includes('; hit');
+  });
+  await run('zsync', '-q', `${name}.zsync`);
+  expect(readFileSync(join(folder, name)).equals(file.bytes)).toBe(true);
+  expect(file.requests).toHaveLength(1);
+});

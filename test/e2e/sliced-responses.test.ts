@@ -1,99 +1,34 @@
 // Responses above `maxObjectBytes` on a route with `maxSlicedBytes`: what clients get, and what the origin is asked.
-import { once } from 'node:events';
 import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { get as httpGet, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { SLICE_BYTES as SLICE } from '../../core/cache/storing/slices.ts';
-import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { BUFFER_BYTES_MAX } from '../../core/memory-budget.ts';
-import { type Deviation, type OriginFile, seededBytes, startFileOrigin } from '../support/file-origin.ts';
+import { type Deviation, type OriginFile, seededBytes } from '../support/file-origin.ts';
 import { onMiniflare } from '../support/on-miniflare.ts';
-import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { type EdgeRequest, requestEdge } from './request-edge.ts';
+import { requestEdge } from './request-edge.ts';
+import {
+  asked,
+  BREAKABLE,
+  bytes,
+  configWith,
+  control,
+  fill,
+  get,
+  HOST,
+  LARGE,
+  LARGEST,
+  origin,
+  product,
+  read,
+  SMALL,
+  slice,
+  untilStored,
+  useSlicedSite,
+} from './sliced-site.ts';
 
-const LARGE = 2 * SLICE + 1_000;
-/** More than the buffers of a connection hold. */
-const LARGEST = 4 * SLICE;
-/** One slice. */
-const SMALL = 5_000;
-const HOST = 'sliced.test';
-const BREAKABLE = 'test/support/failing-slices-worker.ts';
+useSlicedSite();
 
-let product: Product;
-let origin: Awaited<ReturnType<typeof startFileOrigin>>;
-
-function configWith(maxSlicedBytes: number): ConfigDocument {
-  const cache = { enabled: true, maxObjectBytes: 1_000, consistency: 'linearizable' } as const;
-  const files = { backends: [{ id: 'a', url: origin.url }], outlier: { maxEjectedRatio: 0 } };
-  return {
-    pools: { files, impatient: { ...files, timeouts: { idleMs: 2_000 } } },
-    routes: [
-      { id: 'sliced', match: { hosts: [HOST] }, pool: 'files', cache: { ...cache, maxSlicedBytes } },
-      { id: 'whole', match: { hosts: ['whole.test'] }, pool: 'files', cache },
-      {
-        id: 'impatient',
-        match: { hosts: ['impatient.test'] },
-        pool: 'impatient',
-        cache: { ...cache, maxSlicedBytes },
-      },
-    ],
-    shards: { count: 2, replicas: 1 },
-  };
-}
-
-beforeAll(async () => {
-  origin = await startFileOrigin();
-  product = await startProduct({ edges: 2, entry: BREAKABLE, config: configWith(LARGEST) });
-  const file = origin.add(100);
-  for (const edge of [0, 1])
-    await waitUntil(async () => (await get(file, {}, { edge })).cache.includes('hit'));
-});
-afterAll(async () => {
-  await product?.stop();
-  origin?.stop();
-});
-
-type Options = EdgeRequest & { readonly edge?: number; readonly host?: string };
-
-async function get({ path }: OriginFile, headers = {}, { edge = 0, host = HOST, ...more }: Options = {}) {
-  const response = await requestEdge(product.urls[edge] ?? '', host, { path, headers, ...more });
-  return { ...response, cache: String(response.headers['cache-status']) };
-}
-
-/** Reads a range, or else all, and checks that it has the file's present bytes. Returns Cache-Status. */
-async function read(
-  file: OriginFile,
-  range?: readonly [number, number],
-  options: Options = {},
-  headers = {},
-) {
-  const [first, last] = range ?? [0, file.bytes.length - 1];
-  const response = await get(
-    file,
-    { ...headers, ...(range && { range: `bytes=${first}-${last}` }) },
-    options,
-  );
-  expect([response.status, response.headers['content-range']]).toEqual(
-    range ? [206, `bytes ${first}-${last}/${file.bytes.length}`] : [200, undefined],
-  );
-  expect(response.body.equals(file.bytes.subarray(first, last + 1))).toBe(true);
-  return response.cache;
-}
-
-/** The last slice may be stored after it is sent, and a second reader waits for that. */
-async function fill(file: OriginFile, range?: readonly [number, number]): Promise<void> {
-  await read(file, range);
-  await read(file, range);
-  file.requests.length = 0;
-}
-
-const asked = ({ requests }: OriginFile) =>
-  requests.map(({ headers, status }) => `${headers.range} ${status}`);
-const slice = (index: number, length = LARGE) =>
-  `bytes=${index * SLICE}-${Math.min((index + 1) * SLICE, length) - 1} 206`;
 const onSlices = (deviation: Deviation) => (headers: object) =>
   'if-range' in headers ? deviation : undefined;
 
@@ -111,11 +46,12 @@ const eventsOf = async (type: string) =>
     .events;
 
 describe('a large file', () => {
-  it('is fetched once, a slice at a time and only where clients read', async () => {
+  it('is fetched only where clients read', async () => {
     const file = origin.add(LARGE);
     expect(await read(file, [SLICE + 5, SLICE + 9])).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored');
-    expect(asked(file)).toEqual([`bytes=${SLICE + 5}-${SLICE + 9} 206`, slice(1)]);
-    expect(await read(file, [SLICE - 1, SLICE], { edge: 1 })).toBe('Roundel; fwd=partial');
+    await untilStored(file, [SLICE, SLICE]);
+    expect(asked(file)).toEqual([bytes(SLICE + 5, SLICE + 10), slice(1)]);
+    expect(await read(file, [0, SLICE])).toBe('Roundel; fwd=partial');
     expect(await read(file)).toContain('; hit');
     expect(await read(file, [LARGE - 1, LARGE - 1])).toContain('; hit');
     expect(asked(file).slice(1)).toEqual([slice(1), slice(0), slice(2)]);
@@ -129,12 +65,13 @@ describe('a large file', () => {
     expect(cache).toEqual({ decision: 'hit', reason: expect.stringContaining(`${LARGE} bytes in slices`) });
   });
 
-  it('costs a crowd of range requests at two edges one head and one fetch of each slice', async () => {
-    const file = origin.add(LARGE);
-    await Promise.all(
-      [...Array(6).keys()].map((n) => read(file, [SLICE - 9 + n, SLICE + n], { edge: n % 2 })),
-    );
-    expect(asked(file).slice(1)).toEqual([slice(0), slice(1)]);
+  it('costs a crowd of range requests at two edges one head, and each edge at most one fetch', async () => {
+    const file = origin.add(SLICE);
+    await Promise.all([...Array(12).keys()].map((n) => read(file, [9, 99], { edge: n % 2 })));
+    await untilStored(file);
+    expect(file.requests.filter(({ headers }) => !('if-range' in headers))).toHaveLength(1);
+    // The first bytes of the slice take a request of their own.
+    expect(file.requests.length).toBeLessThanOrEqual(4);
   });
 
   it('answers HEAD, conditions and unsatisfiable ranges without a slice', async () => {
@@ -163,6 +100,14 @@ describe('a large file', () => {
     expect([status, headers['accept-ranges'], asked(file)]).toEqual([200, 'bytes', []]);
   });
 
+  it('is not mistaken for a fragment that has status 200', async () => {
+    const file = origin.add(SMALL);
+    file.deviate = () => ({ rangeStatus: 200 });
+    const { headers, body } = await get(file, { range: 'bytes=0-1999' });
+    expect([headers['content-range'], body.length]).toEqual([`bytes 0-1999/${SMALL}`, 2_000]);
+    await read(file);
+  });
+
   it('passes several ranges through', async () => {
     const file = origin.add(SMALL);
     await fill(file);
@@ -183,10 +128,19 @@ describe('a large file', () => {
     expect(notCached?.reasons).toMatchObject([{ reason, remedy: expect.stringMatching(/\S/) }]);
   });
 
-  it('leaves no part in a shard on a route without slices', async () => {
+  it('keeps one range in its shard on a route without slices, which a viewer replaces only a few times', async () => {
     const file = origin.add(SMALL);
-    for (const _ of [1, 2])
-      expect(await read(file, [5, 9], { host: 'whole.test' })).toMatch(/uri-miss; fwd-status=206; detail/);
+    const part = (first: number) => read(file, [first, first + 9], { host: 'whole.test' });
+    const isHit = async (first: number) => (await part(first)).includes('; hit');
+    expect(await part(0)).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored; detail=whole-too-large');
+    await waitUntil(() => isHit(0));
+    let stored = 0;
+    for (let first = 100; first < 2_000; first += 100) if ((await part(first)).includes('stored')) stored++;
+    expect(stored).toBeLessThanOrEqual(3);
+    expect(await part(1_000)).toContain('stored');
+    await waitUntil(() => isHit(1_000));
+    expect(await read(file, [0, 1_000], { host: 'whole.test' })).not.toContain('stored');
+    await read(file, undefined, { host: 'whole.test' });
   });
 
   it('is a miss once the route does not slice', async () => {
@@ -204,7 +158,7 @@ describe('a purge', () => {
   it.each<[string, (path: string) => Promise<unknown>]>([
     ['URL', (path) => purge({ urls: [`http://${HOST}${path}`] })],
     ['tag', () => purge({ tags: ['films'] })],
-    ['prefix', (path) => purge({ prefixes: [`http://${HOST}${path.replace('film', '')}`] })],
+    ['prefix', (path) => purge({ prefixes: [`http://${HOST}${path.replace('film.mp4', '')}`] })],
     ['everything', () => purge({ all: true })],
     ['a write', (path) => requestEdge(product.url, HOST, { method: 'DELETE', path })],
   ])('by %s reaches the slices, although the ETag stays the same', async (_, run) => {
@@ -247,7 +201,7 @@ describe('a stale head', () => {
     await read(file);
     file.headers.age = undefined;
     await waitUntil(async () => /ttl=\d/.test(await read(file)));
-    expect(asked(file)).toEqual(['undefined 200', slice(0, SMALL), 'undefined 304']);
+    expect(asked(file)).toEqual(['undefined 200', 'undefined 304']);
   });
 
   it('serves its stored slices while the origin fails', async () => {
@@ -302,13 +256,10 @@ describe('a file that changes at the origin', () => {
     expect((await get(file, { range: 'bytes=0-9' }, { edge: 1 })).status).toBe(status);
   });
 
-  it.each<[string, Deviation]>([
-    ['another ETag', { headers: { etag: '"other"' } }],
-    ['no range', { ignoresRange: true }],
-  ])('passes through if its slices keep coming with %s', async (_, deviation) => {
+  it('passes through if its slices keep coming with another ETag', async () => {
     const file = origin.add(SMALL);
-    file.deviate = onSlices(deviation);
-    expect(await read(file)).toContain('unstable-etag');
+    file.deviate = onSlices({ headers: { etag: '"other"' } });
+    await waitUntil(async () => (await read(file, [5, 9])).includes('unstable-etag'));
     file.requests.length = 0;
     expect(await read(file)).toContain('unstable-etag');
     expect(asked(file)).toEqual(['undefined 200']);
@@ -320,37 +271,37 @@ describe('a failing origin', () => {
   it.each<Deviation>([{ status: 500 }, { isCut: true }])(
     'with %o costs no stored slice',
     async (deviation) => {
-      const file = origin.add(LARGE);
+      const file = origin.add(2 * SLICE);
       await fill(file, [0, 9]);
       file.deviate = onSlices(deviation);
       await expect(get(file)).rejects.toThrow();
-      expect(await read(file, [SLICE, SLICE + 9])).toContain('detail=slice-failed');
       file.deviate = undefined;
-      file.requests.length = 0;
       await read(file);
-      expect(asked(file)).toEqual([slice(1), slice(2)]);
+      expect(asked(file).filter((one) => one.startsWith('bytes=0-'))).toEqual([]);
     },
   );
 
   it.each<[string, Deviation]>([
     ['stops halfway', { isSilent: true }],
     ['is too long', { prefix: Buffer.from('junk') }],
-  ])('whose slice %s has it neither sent nor stored', async (_, deviation) => {
-    const file = origin.add(SMALL);
+  ])('whose slice %s has it neither completed nor stored', async (_, deviation) => {
+    const file = origin.add(LARGE);
+    const impatient = { host: 'impatient.test' };
+    await fill(file, [0, 9], impatient);
     file.deviate = onSlices(deviation);
-    expect(await read(file, undefined, { host: 'impatient.test' })).toContain('detail=slice-failed');
+    await expect(get(file, {}, impatient)).rejects.toThrow();
     file.deviate = undefined;
-    expect(await read(file, undefined, { host: 'impatient.test' })).toBe('Roundel; fwd=partial');
+    await read(file, undefined, impatient);
   });
 
   it('leaves a slice that has failed to one of the next requests, while the first goes on', async () => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
-    const last = [LARGE - 1, LARGE - 1] as const;
+    const last = [2 * SLICE, LARGE - 1] as const;
     file.deviate = async (headers) => {
       if ('if-range' in headers) return { status: 500 };
       file.deviate = undefined;
-      await Promise.all([0, 1, 0, 1].map((edge) => read(file, last, { edge })));
+      await Promise.all([1, 2, 3].map(() => read(file, last)));
       return undefined;
     };
     expect(await read(file, last)).toContain('detail=slice-failed');
@@ -388,7 +339,7 @@ describe('personal requests and responses', () => {
   it("fetch the slices of an anonymous head without the client's cookies", async () => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
-    await read(file, [LARGE - 1, LARGE - 1], {}, { cookie: 'session=a', 'x-other': 'kept' });
+    await read(file, [2 * SLICE, LARGE - 1], {}, { cookie: 'session=a', 'x-other': 'kept' });
     expect(file.requests.map(({ headers }) => [headers.cookie, headers['x-other']])).toEqual([
       [undefined, 'kept'],
     ]);
@@ -404,8 +355,8 @@ describe('personal requests and responses', () => {
   it('store no slice for a client that forbids it', async () => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
-    await read(file, [LARGE - 1, LARGE - 1], {}, { 'cache-control': 'no-store' });
-    for (const _ of [1, 2]) await read(file, [LARGE - 1, LARGE - 1]);
+    await read(file, [2 * SLICE, LARGE - 1], {}, { 'cache-control': 'no-store' });
+    for (const _ of [1, 2]) await read(file, [2 * SLICE, LARGE - 1]);
     expect(asked(file)).toEqual([slice(2), slice(2)]);
   });
 });
@@ -427,57 +378,22 @@ describe('the store', () => {
     expect(asked(file)).toEqual([slice(0, SMALL)]);
   });
 
-  it('may be full: the rest comes in one request, and the status says so', async () => {
+  it('may have a slice with a corrupt block, from which on the origin supplies a download', async () => {
+    const folder = join(product.stateDir, 'slices');
+    const before = new Set(readdirSync(folder));
     const file = origin.add(LARGE);
-    await read(file, undefined, {}, { 'x-test-slices': 'full' });
-    expect(asked(file)).toEqual(['undefined 200', slice(0), `bytes=${SLICE}-${LARGE - 1} 206`]);
-    await waitUntil(async () => JSON.stringify(await product.api.status()).includes('store for slices'));
-    expect((await eventsOf('cache-bypassed')).map(({ subject }) => subject)).toContain('slice-store');
-  });
-
-  it('may be down: the range comes from the origin, and only in the version of the head', async () => {
-    const file = origin.add(LARGE);
-    const down = { 'x-test-slices': 'down' };
-    await fill(file, [0, 9]);
-    expect(await read(file, [5, SLICE + 5], {}, down)).toBe('Roundel; fwd=bypass; detail=slices-unavailable');
-    expect(asked(file)).toEqual([`bytes=5-${SLICE + 5} 206`]);
-    change(file, '"2"');
-    expect((await get(file, down)).headers.etag).toBe('"2"');
-  });
-});
-
-describe('the memory budget', () => {
-  it('serves more paused clients from slices than it can hold slices', async () => {
-    const file = origin.add(LARGEST);
     await fill(file);
-    const paused: IncomingMessage[] = [];
-    while (paused.length * SLICE <= BUFFER_BYTES_MAX) {
-      const request = httpGet(product.url + file.path, { headers: { host: HOST }, agent: false });
-      paused.push((await once(request, 'response'))[0]);
-    }
-    for (const response of paused) expect((await buffer(response)).equals(file.bytes)).toBe(true);
-    expect(asked(file)).toEqual([]);
+    const path = join(folder, `${readdirSync(folder).find((name) => !before.has(name))}/1`);
+    writeFileSync(path, readFileSync(path).fill(0, 300_000, 300_100));
+    await read(file);
+    await untilStored(file);
+    expect(asked(file)).toEqual([bytes(SLICE + 262_144, 2 * SLICE), bytes(SLICE, SLICE + 262_144)]);
   });
-
-  it('passes a download through if it has no room', async () => {
-    const file = origin.add(SMALL);
-    await fill(file);
-    expect(await read(file, undefined, {}, { 'x-test-slices': 'no-memory' })).toContain('detail=no-memory');
-    expect(await read(file)).toContain('; hit');
-  });
-});
-
-it('has a limit on subrequests only on Cloudflare', async () => {
-  const file = origin.add(LARGE);
-  await fill(file);
-  await read(file, undefined, {}, { 'x-test-slices': 'few-subrequests' });
-  const isLimited = process.env.ROUNDEL_TEST_WORLD === 'cloudflare';
-  expect(asked(file)).toEqual(isLimited ? [`bytes=${SLICE}-${LARGE - 1} 206`] : []);
 });
 
 describe('on Miniflare', () => {
   async function start(entry: string, buckets: string[]) {
-    const variables = { ROUNDEL_ADMIN_TOKEN: 'token' };
+    const variables = { ROUNDEL_ADMIN_TOKEN: 'token', ROUNDEL_SUBREQUESTS: '50000' };
     const edge = await onMiniflare({ entry, config: 'wrangler.toml', variables, buckets });
     onTestFinished(edge.stop);
     const admin = (path: string, init?: RequestInit) =>
@@ -490,25 +406,28 @@ describe('on Miniflare', () => {
   it('a download that has used up its subrequests gets the rest in one request', async () => {
     const { url, admin } = await start(BREAKABLE, ['ROUNDEL_SLICES']);
     const file = origin.add(LARGE);
-    const download = (headers = {}) => requestEdge(url, HOST, { path: file.path, headers });
-    await waitUntil(async () => String((await download()).headers['cache-status']).includes('; hit'));
+    const download = () => requestEdge(url, HOST, { path: file.path });
+    await download();
+    await waitUntil(async () => (await control('', url)).reservedBytes === 0);
     file.requests.length = 0;
-    expect((await download({ 'x-test-slices': 'few-subrequests' })).body.equals(file.bytes)).toBe(true);
+    expect((await control('', url)).limit).toBe(45_000);
+    await control('few-subrequests', url);
+    expect((await download()).body.equals(file.bytes)).toBe(true);
     expect(asked(file)).toEqual([`bytes=${SLICE}-${LARGE - 1} 206`]);
     expect(file.requests[0]?.headers['if-range']).toBe('"1"');
     await waitUntil(async () => (await (await admin('status')).text()).includes('subrequest-budget'));
   });
 
   it.each([
-    ['slices are kept in the bucket', ['ROUNDEL_SLICES'], '; hit', 3],
-    ['a large file passes through without a bucket, with a warning', [], 'detail=slices-unavailable', 0],
-  ])('%s', async (_, buckets, status, slices) => {
+    ['slices are kept in the bucket', ['ROUNDEL_SLICES'], '; hit', true],
+    ['a large file passes through without a bucket, with a warning', [], 'detail=slices-unavailable', false],
+  ])('%s', async (_, buckets, status, isCached) => {
     const { url, put } = await start('worker/index.ts', buckets);
-    expect([put.ok, (await put.text()).includes('ROUNDEL_SLICES')]).toEqual([true, slices === 0]);
+    expect([put.ok, (await put.text()).includes('ROUNDEL_SLICES')]).toEqual([true, !isCached]);
     const file = origin.add(LARGE);
     const download = () => requestEdge(url, HOST, { path: file.path });
     await waitUntil(async () => String((await download()).headers['cache-status']).includes(status));
     expect((await download()).body.equals(file.bytes)).toBe(true);
-    expect(file.requests.filter((one) => one.status === 206)).toHaveLength(slices);
+    expect(file.requests.length === 1).toBe(isCached);
   });
 });

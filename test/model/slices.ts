@@ -50,14 +50,17 @@ export function* slices({ source, slice }: Case): Faults {
   }
 }
 
+/** Its body was cut into slices, unless a request for a slice has brought it. */
+const isInSlices = ({ source }: Case) => source?.reply.headers['accept-ranges'] === 'bytes';
+
 export const SLICE_CONTROLS: Record<string, Control> = {
-  "hit on another user's slice": ({ isHit, slice, request }, all) =>
+  "hit on a slice that another user's request has fetched later": ({ isHit, slice, request }, all) =>
     isHit &&
     slice &&
     all.some((other) => other.request.id === slice.requestId && other.request.user !== request.user),
-  'slice behind a rule': ({ slice, guards }) => slice && guards.some((one) => one.basicAuth ?? one.allow),
-  'slice of a personal page': ({ slice }) => slice?.user,
-  'slice after a purge': ({ slice }) => slice?.version,
-  'slice kept by a 304': ({ slice, period, headers }) =>
-    slice && slice.period < period.number && headers['cache-status']?.includes('fwd-status=304'),
+  'slice behind a rule': (one) =>
+    one.isHit && isInSlices(one) && one.guards.some(({ basicAuth, allow }) => basicAuth ?? allow),
+  'slice of a personal page': (one) => isInSlices(one) && one.source?.user,
+  'slice after a purge': (one) => one.isHit && isInSlices(one) && one.source?.version,
+  'slice kept by a 304': (one) => isInSlices(one) && one.headers['cache-status']?.includes('fwd-status=304'),
 };

@@ -26,6 +26,8 @@ const PROGRAMS = {
   'redis-server': { variable: 'ROUNDEL_TEST_REDIS_SERVER', aliases: ['valkey-server'] },
   'systemd-analyze': { variable: 'ROUNDEL_TEST_SYSTEMD_ANALYZE', aliases: [] },
   varnishd: { variable: 'ROUNDEL_TEST_VARNISHD', aliases: [] },
+  zsync: { variable: 'ROUNDEL_TEST_ZSYNC', aliases: [] },
+  zsyncmake: { variable: 'ROUNDEL_TEST_ZSYNCMAKE', aliases: [] },
 } as const;
 
 type Program = keyof typeof PROGRAMS;

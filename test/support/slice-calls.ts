@@ -2,10 +2,15 @@
 
 export const SLICES_ENTRY = 'test/support/slices-worker.ts';
 
+/** All reject as the store does. */
 export interface SliceCalls {
-  /** Both reject as the store does. */
+  /** The whole slice, or undefined. */
   get(name: string, length: number): Promise<Buffer | undefined>;
-  put(name: string, bytes: Uint8Array): Promise<void>;
+  /** As much of the range as the store gives. */
+  read(name: string, length: number, first: number, last: number): Promise<Buffer>;
+  /** With a greater `length`, the write is aborted after `bytes`. */
+  put(name: string, bytes: Uint8Array, length?: number): Promise<void>;
+  list(generation: string): Promise<string[]>;
 }
 
 export function sliceCalls(url: string): SliceCalls {
@@ -13,10 +18,15 @@ export function sliceCalls(url: string): SliceCalls {
     const response = await fetch(`${url}/__test/slices/${path}`, init);
     const body = Buffer.from(await response.arrayBuffer());
     if (response.status >= 500) throw new Error(`${response.status} ${body}`);
-    return response.ok ? body : undefined;
+    return { body, isWhole: response.ok };
   };
   return {
-    get: (name, length) => call(`${name}?length=${length}`),
-    put: async (name, body) => void (await call(name, { method: 'PUT', body })),
+    get: (name, length) =>
+      call(`${name}?length=${length}`).then((got) => (got.isWhole ? got.body : undefined)),
+    read: async (name, length, first, last) =>
+      (await call(`${name}?length=${length}&range=${first}-${last}`)).body,
+    put: async (name, body, length = body.length) =>
+      void (await call(`${name}?length=${length}`, { method: 'PUT', body })),
+    list: async (generation) => JSON.parse(String((await call(`${generation}/`)).body)),
   };
 }

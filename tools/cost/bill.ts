@@ -50,7 +50,7 @@ function r2LinesOf({ slicedGb = 0, slicedFillGb = 0 }: Traffic): Line[] {
   return [
     ...(stored > 0 ? [{ name: 'slices: storage', amount: stored, unit: 'GB-months', dollars }] : []),
     ...linesOf('r2Writes', [['slices: writes', slicesPerSecond(slicedFillGb)]]),
-    // A missing slice is looked for a second time, under its lease.
+    // A missing slice is looked for, and a slow viewer then reads it from the store.
     ...linesOf('r2Reads', [['slices: reads', slicesPerSecond(slicedGb + slicedFillGb)]]),
   ];
 }

@@ -31,7 +31,7 @@ export const serveFromOrigin: MissHandler = async (ctx, cached, slicing) => {
     const invalidation = await invalidate(ctx, cached, origin);
     const stored = store(ctx, cached, origin, backgroundFill);
     if (slicing !== null && stored.head && cached.type === 'forward')
-      return slicing.respond(await stored.head, noteHead(ctx, cached, origin), origin);
+      return slicing.respondToFirst(stored.head, noteHead(ctx, cached, origin), origin);
     // Awaiting the removal ensures that a client that has seen a page withdrawn is not served it again.
     if (stored.plan.type === 'none') await stored.plan.removal;
     return await respondFromOrigin(ctx, cached, origin, { ...stored, invalidation });

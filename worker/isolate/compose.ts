@@ -8,9 +8,10 @@ import { Flights } from '../../core/cache/coalescing/flights.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
+import { PartLimiter } from '../../core/cache/part-limiter.ts';
+import { SliceState } from '../../core/cache/slices/slice-state.ts';
+import { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
-import { SUBREQUESTS_MAX } from '../../core/cache/storing/slices.ts';
-import { UnstableFiles } from '../../core/cache/unstable-files.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import {
@@ -193,7 +194,11 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     speculativeLookups: new SpeculativeLookupLimiter(),
     uncacheable: new UncacheableKeys(now),
     unstableFiles: new UnstableFiles(),
-    sliceSubrequestsMax: env.ROUNDEL_ONE_MACHINE === undefined ? SUBREQUESTS_MAX : Infinity,
+    // Plain workerd has no limit on subrequests.
+    slices: new SliceState(
+      env.ROUNDEL_ONE_MACHINE === undefined ? Number(env.ROUNDEL_SUBREQUESTS) : Infinity,
+    ),
+    parts: new PartLimiter(),
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     flights: new Flights(),

@@ -6,8 +6,10 @@ import type { Flights } from '../../core/cache/coalescing/flights.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
+import type { PartLimiter } from '../../core/cache/part-limiter.ts';
+import type { SliceState } from '../../core/cache/slices/slice-state.ts';
+import type { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
-import type { UnstableFiles } from '../../core/cache/unstable-files.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
@@ -57,8 +59,8 @@ export interface Edge {
   readonly speculativeLookups: SpeculativeLookupLimiter;
   readonly uncacheable: UncacheableKeys;
   readonly unstableFiles: UnstableFiles;
-  /** After this many subrequests a download goes on without slices. Plain workerd has no limit. */
-  readonly sliceSubrequestsMax: number;
+  readonly slices: SliceState;
+  readonly parts: PartLimiter;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly flights: Flights;

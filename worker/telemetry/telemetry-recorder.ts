@@ -203,11 +203,10 @@ export class TelemetryRecorder {
     this.#countIncident('cache-bypassed', 'memory', executionCtx, { reason: 'no-memory' });
   }
 
-  /** A download outlasts the count of its request, so this schedules a flush. */
-  recordSlice(result: 'hit' | 'miss', executionCtx: Background): void {
+  /** Only `scheduleFlush` at a download's end flushes it, since each flush is a subrequest. */
+  recordSlice(result: 'hit' | 'miss'): void {
     this.#slices ??= { hit: 0, miss: 0 };
     this.#slices[result]++;
-    this.#ensureLeader(executionCtx);
   }
 
   /** Counts a download that went on without slices, for lack of `subject`. */
@@ -261,7 +260,12 @@ export class TelemetryRecorder {
 
   /** Makes sure that shard work, measures and diagnostics are flushed, though no data-plane request follows. */
   scheduleFlush(executionCtx: Background): void {
-    if (this.#work !== NO_WORK || !this.#measures.isEmpty || !this.diagnostics.isEmpty)
+    if (
+      this.#work !== NO_WORK ||
+      this.#slices !== null ||
+      !this.#measures.isEmpty ||
+      !this.diagnostics.isEmpty
+    )
       this.#ensureLeader(executionCtx);
   }
 

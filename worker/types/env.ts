@@ -30,6 +30,8 @@ export interface Env {
   ROUNDEL_HOME?: string;
   /** Confines all Durable Objects: "eu", "us", "fedramp" or "fedramp-high". It cannot change after the first request. */
   ROUNDEL_JURISDICTION?: string;
+  /** The value of `limits.subrequests` on Cloudflare, which a Worker cannot read. Default: 10,000. */
+  ROUNDEL_SUBREQUESTS?: string;
   /** Path of the control plane. Default: "/_roundel". */
   ROUNDEL_PREFIX?: string;
   /** Signs alerts. */

@@ -2,6 +2,7 @@
 // (RFC 9111 §4, §4.3.2; RFC 9110 §13.2.2 for the order of conditions).
 import { parseEntityTag, parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';
 import {
+  areAscending,
   type ByteRange,
   contentRange,
   type RequestedRanges,
@@ -53,8 +54,8 @@ const NOT_MODIFIED_FIELDS = new Set([
 ]);
 
 /**
- * Several ranges are assembled in memory. If the full response is larger than this, all of it is sent, as RFC 9110
- * §14.2 permits.
+ * Ranges that are not in ascending order are assembled in memory. If the full response is larger than this, all of it is
+ * sent, as RFC 9110 §14.2 permits.
  */
 const MULTIPART_BYTES_MAX = 4_194_304;
 
@@ -162,8 +163,8 @@ function rangesToServe(
   if (value === undefined || !hasRanges || !ifRangeHolds(stored, request, nowMs)) return null;
   const requested = requestedRanges(value, completeBytes);
   if (requested.type === 'ignored') return null;
-  const isMany = requested.type === 'ranges' && requested.ranges.length > 1;
-  return isMany && completeBytes > MULTIPART_BYTES_MAX ? null : requested;
+  const isUnordered = requested.type === 'ranges' && !areAscending(requested.ranges);
+  return isUnordered && completeBytes > MULTIPART_BYTES_MAX ? null : requested;
 }
 
 function without(fields: Fields, ...names: readonly string[]): Fields {

@@ -19,9 +19,6 @@ import { forbidsSharing, isAboutResource } from './supersede.ts';
 /** Part of the stored format: a slice's name does not state its offset. */
 export const SLICE_BYTES = 4_194_304;
 
-/** Cloudflare allows a request 10,000 subrequests. The rest is for retries and for the last request to the origin. */
-export const SUBREQUESTS_MAX = 9_000;
-
 export type SlicedResponse = StoredResponse & { readonly sliced: SlicedBody };
 
 export const isSliced = (stored: StoredResponse): stored is SlicedResponse => stored.sliced !== undefined;
@@ -35,6 +32,29 @@ export function sliceAt({ generation, bytes }: SlicedBody, offset: number): Slic
   const index = Math.floor(offset / SLICE_BYTES);
   const first = index * SLICE_BYTES;
   return { name: `${generation}/${index}`, first, last: Math.min(first + SLICE_BYTES, bytes) - 1 };
+}
+
+/** The last byte of the missing slices that follow each other from `slice` on, at most `last`. O(slices). */
+export function endOfRun(body: SlicedBody, slice: Slice, last: number, stored: ReadonlySet<string>): number {
+  let end = slice.last;
+  while (end < last && !stored.has(sliceAt(body, end + 1).name)) end += SLICE_BYTES;
+  return Math.min(end, last);
+}
+
+/** The shortest range that completes `own` to the whole slice; null if nothing is missing. */
+export function gapIn(slice: ByteRange, own: ByteRange): ByteRange | null {
+  const first = own.first > slice.first ? slice.first : own.last + 1;
+  const last = own.last < slice.last ? slice.last : own.first - 1;
+  return first <= last ? { first, last } : null;
+}
+
+/** The bytes that a response has of a file with this length; null if its headers do not show that. O(fields). */
+export function rangeOfFile({ status, fields }: ReceivedResponse, bytes: number): ByteRange | null {
+  if (status === 206 || fieldValue(fields, 'content-range') !== undefined) {
+    const part = partOf(fields);
+    return part?.completeBytes === bytes ? part : null;
+  }
+  return Number(fieldValue(fields, 'content-length')) === bytes ? { first: 0, last: bytes - 1 } : null;
 }
 
 /** The length of the whole representation, also if the response has only a part of it. Null if it is unknown. */
@@ -70,7 +90,6 @@ const FIELDS_OF_PART = [...PART_FIELDS, 'content-digest', 'content-md5'];
 /** The exchange as it would have been without a range, so that the rules for whole responses decide. */
 export function asWhole(exchange: Exchange, wholeBytes: number): Exchange {
   const { request, response } = exchange;
-  if (response.status !== 206) return exchange;
   const fields = withAcceptRanges(response.fields.filter(([name]) => !FIELDS_OF_PART.includes(name)));
   return {
     ...exchange,
@@ -93,14 +112,17 @@ export type RangeClass =
   | 'shared'
   /** They belong to the head, but the rules on storing keep them from other clients. */
   | 'own'
-  /** The origin has another version, or does not send the range. The head must go. */
+  /** The origin has another version, or sends other bytes. The head must go. */
   | 'changed'
   /** The origin has withdrawn the file, or refuses only this client. */
   | 'unconfirmed'
   /** The response says nothing about the file that other clients get. */
   | 'failed';
 
-/** Classifies the origin's response to `fieldsForRange`. The caller must check the length of the body. O(fields). */
+/**
+ * Classifies the origin's response to `fieldsForRange`. Any response of the head's version that contains the first byte
+ * of `range` will do. The caller must check the length of the body. O(fields).
+ */
 export function classifyRange(
   head: SlicedResponse,
   range: ByteRange,
@@ -112,17 +134,16 @@ export function classifyRange(
   if (!isAboutResource(head, exchange) || refusesOnlyClient(head, exchange)) return 'failed';
   // A private response must not go out under the headers of a public one.
   if ((status !== 200 && status !== 206) || forbidsSharing(exchange, policy)) return 'unconfirmed';
-  const part = partOf(fields);
+  const part = rangeOfFile(exchange.response, head.sliced.bytes);
   const [theirs, ours] = [entityTagOf(fields), entityTagOf(head.fields)];
   const isSame =
-    status === 206 &&
     theirs !== null &&
     ours !== null &&
     strongMatch(theirs, ours) &&
     fieldValue(fields, 'content-encoding') === fieldValue(head.fields, 'content-encoding') &&
-    part?.first === range.first &&
-    part.last === range.last &&
-    part.completeBytes === head.sliced.bytes;
+    part !== null &&
+    part.first <= range.first &&
+    range.first <= part.last;
   if (!isSame) {
     // A page that an origin shows in place of the file, such as a challenge for bots, has no ETag of a file.
     return status === 200 && theirs === null ? 'unconfirmed' : 'changed';

@@ -20,7 +20,7 @@ export type RequestedRanges =
  * RFC 9110 §14.2: "more than two overlapping ranges, or a set of many small ranges that are not listed in ascending
  * order" may be ignored, "since these are indications of either a broken client or a deliberate denial-of-service attack".
  */
-const RANGES_MAX = 16;
+const UNORDERED_RANGES_MAX = 16;
 
 const IGNORED: RequestedRanges = { type: 'ignored' };
 const INT_RANGE = /^(\d+)-(\d*)$/;
@@ -33,7 +33,7 @@ export function requestedRanges(value: string, lengthBytes: number): RequestedRa
   const specs = /^bytes=(.*)$/is.exec(value)?.[1]?.split(',').map(trimBlanks);
   if (specs === undefined) return IGNORED;
   const given = specs.filter((spec) => spec !== '');
-  if (given.length === 0 || given.length > RANGES_MAX) return IGNORED;
+  if (given.length === 0) return IGNORED;
   const ranges: ByteRange[] = [];
   for (const spec of given) {
     const range = parseRange(spec, lengthBytes);
@@ -41,7 +41,11 @@ export function requestedRanges(value: string, lengthBytes: number): RequestedRa
     if (range !== 'unsatisfiable') ranges.push(range);
   }
   if (ranges.length === 0) return { type: 'unsatisfiable' };
-  return overlap(ranges) ? IGNORED : { type: 'ranges', ranges };
+  const isOrdered = areAscending(ranges);
+  if (!isOrdered && ranges.length > UNORDERED_RANGES_MAX) return IGNORED;
+  return isOrdered || areAscending([...ranges].sort((a, b) => a.first - b.first))
+    ? { type: 'ranges', ranges }
+    : IGNORED;
 }
 
 /** RFC 9110 §14.1.2. `ignored`: the range is invalid, or no Content-Range could express it. */
@@ -65,9 +69,9 @@ function parseRange(spec: string, lengthBytes: number): ByteRange | 'ignored' | 
   return { first, last: to === '' ? lengthBytes - 1 : Math.min(Number(to), lengthBytes - 1) };
 }
 
-function overlap(ranges: readonly ByteRange[]): boolean {
-  const sorted = [...ranges].sort((a, b) => a.first - b.first);
-  return sorted.some(({ first }, i) => i > 0 && first <= (sorted[i - 1]?.last ?? -1));
+/** True if each range begins after the end of the one before. */
+export function areAscending(ranges: readonly ByteRange[]): boolean {
+  return ranges.every(({ first }, i) => first > (ranges[i - 1]?.last ?? -1));
 }
 
 export function rangeBytes({ first, last }: ByteRange): number {

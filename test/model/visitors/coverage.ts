@@ -1,4 +1,5 @@
 // Controls: what must have happened in a large run for the properties to mean anything.
+import { SLICE_BYTES } from '../../../core/cache/storing/slices.ts';
 import { BLAME_SOURCES } from './blame.ts';
 import { ordinaryFetchesOf } from './isolation.ts';
 import { ODD_KINDS, TRANSFER_KINDS, UPLOAD_PATHS } from './odd-clients.ts';
@@ -45,6 +46,17 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     (one) =>
       one.direct.status === 200 && 'content-range' in one.direct.headers && /fwd=/.test(cacheStatusOf(one)),
   ),
+  'hit from slices': ({ site: { cache }, mixed }) =>
+    cache.maxSlicedBytes !== undefined &&
+    mixed.exchanges.some(
+      (one) => one.received.body.length > SLICE_BYTES && cacheStatusOf(one).includes('; hit'),
+    ),
+  'slice that an odd client has left missing': exchanged(
+    (one) => cacheStatusOf(one).includes('fwd=partial') && one.request.kind === 'ordinary',
+  ),
+  "download in slices that outlives its origin's timeout": ({ site, mixed }) =>
+    site.cache.maxSlicedBytes !== undefined &&
+    mixed.transfers.some((one) => one.isTimedOutByOrigin && one.hasSucceeded),
   'compressed response': exchanged(({ received }) => 'content-encoding' in received.headers),
   'visitor who waits for the fetch of an odd client': exchanged(
     (one) => one.isOverlapped === true && cacheStatusOf(one).includes('collapsed'),

@@ -1,4 +1,5 @@
 // Generates a site from a seed: its origin, pool and files, its ordinary visitors, and the odd clients among them.
+import { SLICE_BYTES } from '../../../core/cache/storing/slices.ts';
 import { type Dice, diceOf } from '../dice.ts';
 import type { HeaderMap } from '../types.ts';
 import {
@@ -16,6 +17,9 @@ import type { OriginTraits, Phase, Resource, Site, Step, Transfer, VisitorReques
 export const EDGES = [0, 1];
 
 const OBJECT_BYTES_MAX = 400_000;
+/** Two of five sites cache all but their smallest files in slices. The largest then have two. */
+const WITH_SLICES = { maxObjectBytes: 800, maxSlicedBytes: DOWNLOAD.bytes };
+const TWO_SLICES_BYTES = SLICE_BYTES + 150_000;
 
 /** Cloudflare caches some of these extensions by default, and compresses some of these types. */
 const FILES = [
@@ -50,10 +54,14 @@ export function generateSite(seed: number): Site {
   const { pick, chance } = dice;
   // Consecutive seeds go through all kinds, so that a short run has each.
   const kinds = [ODD_KINDS[seed % ODD_KINDS.length] as OddKind, pick(ODD_KINDS)] as const;
-  const origin = originOf(dice, kinds);
+  const isSliced = seed % 5 < 2;
+  const drawn = originOf(dice, kinds);
+  const origin: OriginTraits = isSliced
+    ? { ...drawn, validator: 'etag', isChunked: false, ranges: drawn.ranges === '200' ? '200' : '206' }
+    : drawn;
   const cache = {
     enabled: chance(0.95),
-    maxObjectBytes: OBJECT_BYTES_MAX,
+    ...(isSliced ? WITH_SLICES : { maxObjectBytes: OBJECT_BYTES_MAX }),
     ...(chance(0.4) && { defaultTtlSeconds: TTL_SECONDS.short }),
     ...(chance(0.25) && { staleWhileRevalidateSeconds: TTL_SECONDS.long }),
   };
@@ -63,7 +71,14 @@ export function generateSite(seed: number): Site {
     const ttl = pick(['short', 'short', 'short', 'long', 'none']);
     // Who gets a new version first depends on the order of requests if stale responses are served.
     const changes = ttl === 'short' && cache.staleWhileRevalidateSeconds === undefined && chance(0.3);
-    return { path, contentType, bytes: pick(sizes), ttl, changes };
+    const bytes = pick(sizes);
+    return {
+      path,
+      contentType,
+      bytes: isSliced && bytes >= 300_000 ? TWO_SLICES_BYTES : bytes,
+      ttl,
+      changes,
+    };
   });
   const pool = {
     backends: pick([2, 2, 3]),

@@ -132,7 +132,12 @@ function receiveUpload(request: IncomingMessage, transfer: OriginTransfer): void
 
 function sendDownload(path: string, transfer: OriginTransfer): void {
   const { response } = transfer;
-  response.writeHead(200, { 'content-length': DOWNLOAD.bytes, 'cache-control': 'public, max-age=3600' });
+  response.writeHead(200, {
+    'content-length': DOWNLOAD.bytes,
+    'cache-control': 'public, max-age=3600',
+    etag: '"1"',
+    'accept-ranges': 'bytes',
+  });
   const sendPiece = (): void => {
     if (transfer.bytes === DOWNLOAD.bytes) return void response.end();
     response.write(contentOf(path, transfer.bytes, PIECE_BYTES), (error) => {

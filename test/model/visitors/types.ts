@@ -45,6 +45,7 @@ export interface CacheSettings {
   readonly defaultTtlSeconds?: number;
   readonly staleWhileRevalidateSeconds?: number;
   readonly maxObjectBytes: number;
+  readonly maxSlicedBytes?: number;
 }
 
 export interface VisitorRequest {

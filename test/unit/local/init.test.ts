@@ -129,7 +129,7 @@ describe('--origin and --home', () => {
         shards: { cache: { replicas: 1 } },
       },
     });
-    expect(parse(read(folder, 'wrangler.toml')).vars).toEqual({ ROUNDEL_HOME: 'apac' });
+    expect(parse(read(folder, 'wrangler.toml')).vars).toMatchObject({ ROUNDEL_HOME: 'apac' });
     expect(Object.keys(parseEnv(read(folder, '.dev.vars.example')))).toEqual(['ROUNDEL_ADMIN_TOKEN']);
   });
 

@@ -80,8 +80,12 @@ it('continues in the same order after a restart, and removes half-written files 
   await folder.use('a/0', SIZE);
   folder = open();
   room.limit = 3;
-  void folder.scan();
+  const scanning = folder.scan();
   await put('d/0');
+  // The write has not waited for the scan.
+  expect(stored()).toHaveLength(5);
+  await scanning;
+  await folder.trim();
   expect(stored()).toEqual(['a/0', 'b/0', 'd/0']);
 });
 

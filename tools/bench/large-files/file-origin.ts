@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 export const MIB = 2 ** 20;
 /** All files repeat one block. Its length is prime, so a slice in the wrong place differs from the right one. */
@@ -14,11 +15,16 @@ export interface Version {
   readonly bytes: number;
   /** Counts up over all files, and selects the content. */
   readonly number: number;
+  /** For each response. */
+  readonly bytesPerSecond: number;
 }
 
 export class FileOrigin {
+  url = '';
   /** Body bytes that its sockets have accepted. */
   sentBytes = 0;
+  requests = 0;
+  readonly #sentBytesByPath = new Map<string, number>();
   readonly #block: Buffer;
   readonly #files = new Map<string, Version>();
   readonly #server = createServer((request, response) => void this.#serve(request, response));
@@ -31,7 +37,12 @@ export class FileOrigin {
 
   async start(): Promise<string> {
     await once(this.#server.listen(0, '127.0.0.1'), 'listening');
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    this.url = `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return this.url;
+  }
+
+  sentBytesOf(path: string): number {
+    return this.#sentBytesByPath.get(path) ?? 0;
   }
 
   stop(): void {
@@ -39,9 +50,9 @@ export class FileOrigin {
   }
 
   /** Creates the file or replaces its content. Default: a new ETag. */
-  publish(path: string, bytes: number, etag?: string): Version {
+  publish(path: string, bytes: number, etag?: string, bytesPerSecond = Infinity): Version {
     const number = ++this.#versions;
-    const version = { etag: etag ?? `"v${number}"`, bytes, number };
+    const version = { etag: etag ?? `"v${number}"`, bytes, number, bytesPerSecond };
     this.#files.set(path, version);
     return version;
   }
@@ -64,7 +75,9 @@ export class FileOrigin {
     const version = this.#files.get(url);
     // The labs probe other paths to see whether a proxy is up.
     if (version === undefined) return void response.end();
-    const { etag, bytes } = version;
+    this.requests++;
+    const { etag, bytes, bytesPerSecond } = version;
+    const startedAt = performance.now();
     const range =
       (headers['if-range'] ?? etag) === etag ? /^bytes=(\d+)-(\d*)$/.exec(headers.range ?? '') : null;
     const first = Number(range?.[1] ?? 0);
@@ -82,6 +95,9 @@ export class FileOrigin {
       const chunk = this.#chunk(version, at, end - at);
       if (await new Promise((resolve) => response.write(chunk, resolve))) return;
       this.sentBytes += chunk.length;
+      this.#sentBytesByPath.set(url, this.sentBytesOf(url) + chunk.length);
+      const aheadMs = startedAt + (1_000 * (at + chunk.length - first)) / bytesPerSecond - performance.now();
+      if (aheadMs > 0) await sleep(aheadMs);
     }
     response.end();
   }

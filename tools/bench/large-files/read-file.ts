@@ -11,8 +11,8 @@ export interface Read {
   readonly range?: { readonly first: number; readonly bytes: number };
   /** The version that a response with this ETag must have. */
   versionOf(etag: string | undefined): Version | undefined;
-  /** Called with each chunk. */
-  onData?(): void;
+  /** Called for each chunk, and awaited before the next is read. */
+  onData?: ((length: number) => unknown) | undefined;
 }
 
 export interface ReadResult {
@@ -43,10 +43,30 @@ export async function readFile(url: string, origin: FileOrigin, read: Read): Pro
     for await (const chunk of response as AsyncIterable<Buffer>) {
       if (!origin.matches(version, first + received, chunk)) return { outcome: 'wrong', version };
       received += chunk.length;
-      read.onData?.();
+      await read.onData?.(chunk.length);
     }
   } catch {
     return { outcome: 'failed', version };
   }
   return { outcome: received === (range ?? version).bytes ? 'complete' : 'wrong', version };
+}
+
+/** Publishes a file, and returns a function that reads it at `url` and throws unless all is right. */
+export function published(
+  origin: FileOrigin,
+  url: string,
+  path: string,
+  bytes: number,
+  bytesPerSecond?: number,
+) {
+  const version = origin.publish(path, bytes, undefined, bytesPerSecond);
+  return async (range?: Read['range'], onData?: Read['onData']): Promise<void> => {
+    const { outcome } = await readFile(url, origin, {
+      path,
+      ...(range && { range }),
+      versionOf: () => version,
+      onData,
+    });
+    if (outcome !== 'complete') throw new Error(`Cannot measure: a read of ${path} was ${outcome}`);
+  };
 }

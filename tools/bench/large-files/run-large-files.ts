@@ -10,13 +10,14 @@ import { environmentText, numbersTable, tableOf } from '../report/numbers-table.
 import { namedList } from '../support/list-options.ts';
 import { median } from '../support/statistics.ts';
 import { type Contender, startNginx, startRoundel } from './contenders.ts';
-import { FileOrigin, MIB, type Version } from './file-origin.ts';
-import { type Read, readFile } from './read-file.ts';
+import { FileOrigin, MIB } from './file-origin.ts';
+import { published } from './read-file.ts';
 import { seededReads } from './seeded-reads.ts';
+import { firstDownload, slowViewers } from './streams.ts';
 
 const PLANS = {
-  quick: { rounds: 1, largeBytes: 512 * MIB, reads: 100 },
-  whole: { rounds: 7, largeBytes: 2_048 * MIB, reads: 1_000 },
+  quick: { rounds: 1, largeBytes: 512 * MIB, reads: 100, viewedBytes: MIB },
+  whole: { rounds: 7, largeBytes: 2_048 * MIB, reads: 1_000, viewedBytes: 8 * MIB },
 };
 const FILM_BYTES = 200 * MIB;
 /** None is aligned, so each read spans two of Roundel's slices. */
@@ -41,6 +42,16 @@ export const SCENARIOS: readonly Scenario[] = [
     name: 'viewers',
     summary: 'ten viewers read 4 MiB at five places of 200 MiB, then ten more',
     run: viewers,
+  },
+  {
+    name: 'first',
+    summary: 'a first download, and the first byte of a miss and a seek at an origin with 100 Mbit/s',
+    run: ({ origin, plan, onFresh }) => onFresh((cache) => firstDownload(origin, cache, 2 * plan.rounds)),
+  },
+  {
+    name: 'slow',
+    summary: '200 viewers read stored files at 600 kB/s, while 12 others arrive slowly',
+    run: ({ origin, plan, onFresh }) => onFresh((cache) => slowViewers(origin, cache, plan.viewedBytes)),
   },
   { name: 'cpu', summary: 'downloads of 200 MiB: uncached, a miss and a hit in turn', run: cpu },
   {
@@ -104,22 +115,9 @@ export function runLargeFiles(options: LabOptions & LargeFilesFlags): Promise<La
   });
 }
 
-/** Publishes a file, and returns a function that reads it and throws unless all is right. */
-function published(origin: FileOrigin, cache: Contender, path: string, bytes: number) {
-  const version: Version = origin.publish(path, bytes);
-  return async (range?: Read['range']): Promise<void> => {
-    const { outcome } = await readFile(cache.url, origin, {
-      path,
-      ...(range && { range }),
-      versionOf: () => version,
-    });
-    if (outcome !== 'complete') throw new Error(`Cannot measure: a read of ${path} was ${outcome}`);
-  };
-}
-
 function viewers({ origin, onFresh }: Setting): Promise<NumberRow[]> {
   return onFresh(async (cache) => {
-    const read = published(origin, cache, '/film', FILM_BYTES);
+    const read = published(origin, cache.url, '/film', FILM_BYTES);
     const watch = async (_: unknown, viewer: number) => {
       for (const place of PLACES_MIB)
         await read({ first: place * MIB + 1_001 * (viewer + 1), bytes: 4 * MIB });
@@ -144,10 +142,10 @@ function cpu({ origin, plan, onFresh }: Setting): Promise<NumberRow[]> {
       await download();
       return ((cpuMicros(cache.pid) ?? Number.NaN) - before) / 1_000 / (FILM_BYTES / MIB);
     };
-    const uncached = published(origin, cache, '/uncached/film', FILM_BYTES);
+    const uncached = published(origin, cache.url, '/uncached/film', FILM_BYTES);
     const rounds: Record<'uncached' | 'miss' | 'hit', number>[] = [];
     for (let round = 0; round <= plan.rounds; round++) {
-      const cached = published(origin, cache, `/film/${round}`, FILM_BYTES);
+      const cached = published(origin, cache.url, `/film/${round}`, FILM_BYTES);
       rounds.push({
         uncached: await msPerMib(uncached),
         miss: await msPerMib(cached),
@@ -185,7 +183,7 @@ async function memory({ origin, plan, onFresh }: Setting): Promise<NumberRow[]> 
     onFresh(async (cache) => {
       const peaks: number[] = [];
       for (let file = 0; file < files; file++) {
-        const download = published(origin, cache, `/film/${file}`, bytes);
+        const download = published(origin, cache.url, `/film/${file}`, bytes);
         const before = cache.serverPid === null ? null : residentBytes(cache.serverPid);
         if (before === null) break;
         const watch = watchMemory(cache.serverPid);

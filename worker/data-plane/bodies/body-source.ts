@@ -39,7 +39,7 @@ export class BodySource {
   #buffer: ArrayBuffer | null = null;
   #receivedBytes = 0;
   #isReading = false;
-  /** What `skip` has left of the last piece. */
+  /** What `take` has left of the last piece. */
   #unread: Uint8Array | null = null;
 
   constructor({ body, lengthBytes, first, idleMs, isStored = false }: BodySourceOptions) {
@@ -77,11 +77,17 @@ export class BodySource {
     for (let left = bytes; left > 0; ) {
       const piece = await this.next();
       if (piece.type !== 'bytes') return false;
-      onSkipped?.(piece.bytes.subarray(0, left));
-      if (piece.bytes.byteLength > left) this.#unread = piece.bytes.subarray(left);
-      left -= piece.bytes.byteLength;
+      const skipped = this.take(piece.bytes, left);
+      onSkipped?.(skipped);
+      left -= skipped.byteLength;
     }
     return true;
+  }
+
+  /** Returns at most `bytesMax` of the last piece. The rest becomes the next piece. */
+  take(piece: Uint8Array, bytesMax: number): Uint8Array {
+    if (piece.byteLength > bytesMax) this.#unread = piece.subarray(bytesMax);
+    return piece.subarray(0, bytesMax);
   }
 
   cancel(): void {

@@ -32,10 +32,11 @@ import { prepareRouteHeaders } from '../rules/route-headers.ts';
 import type { CacheForward, CacheHit, Miss } from './cache-result.ts';
 import type { FromStale } from './from-stale.ts';
 import { hitHeaders } from './hit-headers.ts';
+import { multipartBody, needsBuffer } from './multipart-body.ts';
 import type { Invalidation } from './purge-keys.ts';
 import { recipientOf } from './resume-body.ts';
 import type { Stored } from './store.ts';
-import { isShort, multipartBody, storedBody } from './stored-body.ts';
+import { isShort, storedBody } from './stored-body.ts';
 
 export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: number): Response {
   const { stored, body, bodyBytes, ttlSeconds, collapsed = false } = hit;
@@ -206,7 +207,7 @@ function fromStored(
   const replyFor = (fields: Fields) =>
     respondFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
   let reply = replyFor(isLengthUnknown ? withoutRange(ownFields) : ownFields);
-  const isBuffered = reply.body.type === 'ranges' && !isShort(body);
+  const isBuffered = needsBuffer(reply.body, body);
   const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
   // RFC 9110 §14.2: "A server MAY ignore the Range header field."
   if (isBuffered && memory === null && stored.part === null) reply = replyFor(withoutRange(ownFields));
@@ -217,7 +218,7 @@ function fromStored(
   const client = recipientOf(ctx, stored);
   const content =
     reply.body.type === 'ranges'
-      ? multipartBody(reply.body, body, headers, client, memory)
+      ? multipartBody(reply.body, { body, bodyBytes, span }, headers, client, edge.loans, memory)
       : storedBody(reply.body, { body, bodyBytes, span }, client, edge.loans);
   return new Response(content, init);
 }

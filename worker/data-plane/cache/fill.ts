@@ -15,7 +15,7 @@ import { fetcherOf } from '../../../core/cache/storing/fetcher.ts';
 import { decidePostStorable } from '../../../core/cache/storing/post-response.ts';
 import { withoutRange } from '../../../core/cache/storing/range-fill.ts';
 import { asWhole, isSliced, slicingRefusal, wholeBytesOf } from '../../../core/cache/storing/slices.ts';
-import type { Exchange, NotStoredReason } from '../../../core/cache/storing/storable.ts';
+import type { Exchange, NotStoredReason, ReceivedResponse } from '../../../core/cache/storing/storable.ts';
 import {
   decideStorableOver,
   decideSuperseding,
@@ -137,18 +137,19 @@ export function bufferOptionsFor(
 function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginResult): FillPlan {
   const { route, edge } = ctx;
   const { response, sentFields = ctx.fields } = origin;
-  // Parts of a larger file would only replace each other, so the length of the whole counts.
   const bytes = wholeBytesOf(response, response.bodyBytes) ?? 0;
   const isLarge = bytes > route.cache.maxObjectBytes;
-  const joined = isLarge ? null : joinedWith(ctx, cached.part, origin);
+  const unsliced = isLarge ? whyNotSliced(ctx, exchangeOf(ctx, origin), bytes) : null;
+  const usesSlices = isLarge && unsliced === null;
+  const refusal = unsliced === 'too-large' && mayStorePart(ctx, cached, response) ? null : unsliced;
+  const joined = usesSlices || refusal !== null ? null : joinedWith(ctx, cached.part, origin);
   const fields = joined?.response.status === 200 ? withoutRange(sentFields) : sentFields;
   const received = { ...exchangeOf(ctx, origin, fields), response: joined?.response ?? response };
   const { status } = received.response;
   const fallback = ctx.fallbackNameOf(origin.pool);
   if (isFailedOverByRetry(ctx, fallback)) edge.uncacheable.add(keyOfFailedOverFetch(cached.key));
-  const refusal = isLarge ? whyNotSliced(ctx, received, bytes) : null;
-  const usesSlices = isLarge && refusal === null;
-  const exchange = usesSlices ? asWhole(received, bytes) : received;
+  // A 200 may be a fragment too, which only its own headers and the request's show.
+  const exchange = usesSlices && status === 206 ? asWhole(received, bytes) : received;
   const known = cachedOf(cached);
   const decision = decideStorableOver(known, exchange, route.cache);
   const superseding = known ? decideSuperseding(known, exchange, decision, route.cache) : 'unaffected';
@@ -171,7 +172,7 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   const { variant, keepMs } = decision;
   // The generation is never derived from the ETag, which an origin may reuse after a purge.
   const stored = usesSlices
-    ? { ...decision.stored, sliced: { generation: crypto.randomUUID(), bytes } }
+    ? { ...decision.stored, sliced: { generation: crypto.randomUUID(), bytes, backend: origin.backend.id } }
     : decision.stored;
   const join = joined && cached.part && { ...joined, part: cached.part };
   const plan = planToStore(
@@ -205,6 +206,16 @@ function whyNotSliced(
   if (refusal !== null) return refusal;
   if (sliceBindingsOf(edge.env) === null) return 'slices-unavailable';
   return edge.unstableFiles.has(keyedUrl.key, edge.now()) ? 'unstable-etag' : null;
+}
+
+function mayStorePart(
+  { edge, route }: RequestContext,
+  { key, lease }: CacheForward,
+  response: ReceivedResponse,
+): boolean {
+  const fits = (declaredRangeBytes(response) ?? Infinity) <= route.cache.maxObjectBytes;
+  const range = fieldValue(response.fields, 'content-range') ?? '';
+  return fits && lease !== null && edge.parts.tryAcquire(key, range, edge.now());
 }
 
 function rememberUncacheable(

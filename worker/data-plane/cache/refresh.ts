@@ -13,6 +13,7 @@ import { keyInPool } from '../../isolate/uncacheable-keys.ts';
 import type { LookupOptions } from '../../shards/cache-client.ts';
 import { selectPool } from '../attempts/select-pool.ts';
 import { SharedBodyReader } from '../bodies/send-shared.ts';
+import { cancelBody } from '../origin/first-bytes.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { speculativeLookups } from '../request/speculative-result.ts';
 import {
@@ -130,7 +131,11 @@ export async function fetchForCache(
   } else {
     // The copy for the shard is made while the body passes.
     const { body, plan, head } = store(ctx, cached, origin);
-    if (head) await head;
+    if (head) {
+      cancelBody(origin.response, origin.first);
+      origin.done();
+      await head.written;
+    }
     const willBeStored = cached.type === 'bypass' ? isShared() : plan.type === 'fill';
     const bytesMax = willBeStored ? ctx.route.cache.maxObjectBytes : 0;
     if (!(await readUpTo(body, origin.response.bodyBytes, bytesMax))) return false;

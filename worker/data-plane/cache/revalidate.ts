@@ -29,6 +29,7 @@ export async function revalidate(
   }
   // Only the pool that sent a response can revalidate it. A retry may take the request to another pool.
   const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.fallbackNameOf(other);
+  ctx.preferredBackend = stale.stored.sliced?.backend;
   const isConditional = stale.canRevalidate && isFrom(pool);
   const fields = isConditional ? ctx.fields : fieldsToFill(ctx, cached, pool);
   const sentFields = isConditional ? fieldsToRevalidate(fields, stale.stored) : fields;

@@ -12,7 +12,7 @@ import type { BodyFault } from '../attempts/record-outcome.ts';
 import type { BodyEnd } from '../bodies/body-source.ts';
 import { pipeBody } from '../bodies/pipe-body.ts';
 import { relayBody, relayComplete } from '../bodies/relay-body.ts';
-import { cancelBody, isBodyComplete } from '../origin/first-bytes.ts';
+import { isBodyComplete } from '../origin/first-bytes.ts';
 import { hasNoContent } from '../origin/origin-message.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Miss } from './cache-result.ts';
@@ -37,8 +37,14 @@ export interface Stored {
   readonly backgroundFill: BackgroundFill | null;
   /** The body for the client. */
   readonly body: BodyInit | null;
-  /** Set if the body is left to slices. Resolves when the shard has the head, or has refused it. */
-  readonly head?: Promise<SlicedResponse>;
+  /** Set if the body is left to slices. The caller must use or cancel it. */
+  readonly head?: NewHead;
+}
+
+export interface NewHead {
+  readonly stored: SlicedResponse;
+  /** Resolves when the shard has the head, or has refused it. */
+  readonly written: Promise<void>;
 }
 
 export function store(
@@ -54,11 +60,9 @@ export function store(
   const plan: FillPlan = filling?.hasMemory === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') state.stored = plan.stored;
   if (plan.type === 'fill' && isSliced(plan.stored)) {
-    const { stored } = plan;
-    cancelBody(response, origin.first);
-    done();
-    const head = Promise.resolve(finishFill(ctx, plan, { type: 'complete', bytes: [] })).then(() => stored);
-    return { plan, backgroundFill, body: null, head };
+    const written = Promise.resolve(finishFill(ctx, plan, { type: 'complete', bytes: [] }));
+    executionCtx.waitUntil(written);
+    return { plan, backgroundFill, body: null, head: { stored: plan.stored, written } };
   }
   if (response.webSocket) {
     // The runtime connects both ends of a WebSocket, and does not report when they close.

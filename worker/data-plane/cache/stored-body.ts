@@ -1,12 +1,9 @@
-// Builds the body that a client gets for a cache hit: all that is stored, one range of it, or several as
-// multipart/byteranges (RFC 9110 §14.6).
+// Builds the body that a client gets for a cache hit: all that is stored, or one range of it.
 
 import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { BodyLoans } from '../../../core/cache/memory/body-loans.ts';
-import type { RangeOfBody, ServedBody } from '../../../core/cache/serving/respond.ts';
-import { concat } from '../../../core/concat.ts';
+import type { ServedBody } from '../../../core/cache/serving/respond.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
-import type { Reservation } from '../../../core/memory-budget.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
@@ -16,7 +13,7 @@ import type { Recipient } from '../bodies/recipient.ts';
 import { SharedBodyReader } from '../bodies/send-shared.ts';
 import type { CacheHit } from './cache-result.ts';
 
-interface Held {
+export interface Held {
   readonly body: StoredBody | SharedBodyReader;
   /** Length of the whole stored body. `span`: the range that `body` holds; null = all. */
   readonly bodyBytes: number;
@@ -78,46 +75,5 @@ export function storedBody(
       }),
     );
   }
-  return download.readable;
-}
-
-/** Puts the boundary into `headers`. Ranges come in any order, so a long body is buffered in `memory`. */
-export function multipartBody(
-  { ranges, contentType }: Extract<ServedBody, { type: 'ranges' }>,
-  body: Held['body'],
-  headers: Headers,
-  client: Recipient,
-  memory: Reservation | null,
-): BodyInit | null {
-  // Cannot be guessed, so no stored body can contain it on purpose.
-  const boundary = crypto.randomUUID();
-  headers.set('content-type', `multipart/byteranges; boundary=${boundary}`);
-  const typeLine = contentType === null ? '' : `Content-Type: ${contentType}\r\n`;
-  const headOf = ({ contentRange }: RangeOfBody): string =>
-    `\r\n--${boundary}\r\n${typeLine}Content-Range: ${contentRange}\r\n\r\n`;
-  const end = `\r\n--${boundary}--\r\n`;
-  const encoder = new TextEncoder();
-  const join = (fullBody: Uint8Array): Uint8Array[] => {
-    const pieces = ranges.flatMap((one) => [
-      encoder.encode(headOf(one)),
-      fullBody.subarray(one.range.first, one.range.last + 1),
-    ]);
-    return [...pieces, encoder.encode(end)];
-  };
-  if (isShort(body)) return body && concat(join(body));
-  const download = new Download(client, null);
-  const send = async (): Promise<void> => {
-    try {
-      const fullBody = await new Response(
-        body instanceof SharedBodyReader ? body.open(client) : body,
-      ).arrayBuffer();
-      for (const piece of join(new Uint8Array(fullBody)))
-        await download.write(piece, () => memory?.pressure === 'full');
-      await download.close();
-    } catch {
-      download.truncate('cache-aborted');
-    }
-  };
-  client.executionCtx.waitUntil(memory === null ? send() : holdMemory(memory, send));
   return download.readable;
 }

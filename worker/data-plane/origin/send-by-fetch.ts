@@ -3,7 +3,12 @@
 import { fieldValue } from '../../../core/http/fields.ts';
 import { reusableMs } from '../../../core/http/wire/keep-alive.ts';
 import { errorBytesToRead } from '../../../core/origins/error-code.ts';
-import { isFromPlatformCache, UNCACHED } from '../../../core/origins/platform-cache.ts';
+import {
+  BYPASSED,
+  hasRangeOrCondition,
+  isFromPlatformCache,
+  UNCACHED,
+} from '../../../core/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,
@@ -31,7 +36,7 @@ export async function sendByFetch(
     redirect: 'manual',
     // Keeps the body's bytes: they are neither decoded here nor encoded again for the client.
     encodeResponseBody: 'manual',
-    cf,
+    cf: hasRangeOrCondition(fields) ? { ...cf, ...BYPASSED } : cf,
     signal,
   } as const;
   const init = bypassesPlatformCache ? ({ ...usual, cache: 'no-store' } as const) : usual;

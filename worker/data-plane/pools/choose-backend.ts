@@ -12,6 +12,7 @@ import {
 } from '../../../core/load-balancing/selection/select-backend.ts';
 import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
 import {
+  type Pinned,
   type SelectionInput,
   type SkipReason,
   type SoftSkipReason,
@@ -30,6 +31,7 @@ export interface SelectionContext extends KeySource, ClientLocation {
   readonly snapshot: EdgeSnapshot;
   /** The client's affinity. Only its own pool uses it. */
   readonly affinity?: Pick<ClientAffinity, 'pool' | 'pinned'> | null;
+  readonly preferredBackend?: string | undefined;
   /** The result of `splitPoolOf` (choose-pool.ts), if it is known. */
   readonly splitPool?: string | null;
   /** Whatever responds 2xx to it admits a client, so it never goes to a backend that may not be the auth service. */
@@ -114,15 +116,16 @@ export function selectionInput(
   const health = healthOf(ctx, pool);
   const isEjected = (index: number) =>
     isPassedOver(ctx.snapshot, pool, pool.backends[index]?.id ?? '', nowMs);
+  const selectable = discovery
+    ? selectableBackends(
+        backends,
+        (index) => health(index) !== 'unhealthy' && !isEjected(index),
+        ctx.isAuthRequest,
+      )
+    : backends;
   return {
     balancer,
-    backends: discovery
-      ? selectableBackends(
-          backends,
-          (index) => health(index) !== 'unhealthy' && !isEjected(index),
-          ctx.isAuthRequest,
-        )
-      : backends,
+    backends: selectable,
     key: balancer.usesKey ? strategyKey(ctx, pool.config.strategy.key) : '',
     pool: pool.viewAt(nowMs),
     healthOf: health,
@@ -132,13 +135,24 @@ export function selectionInput(
       return backend ? limitOf(backend, nowMs) : null;
     },
     unbound: pool.unbound,
-    pinned: affinity?.pool.name === pool.name ? affinity.pinned : null,
+    pinned: affinity?.pool.name === pool.name ? affinity.pinned : preferredIn(pool, selectable, ctx),
     layers: layers && selectionLayers(ctx, pool, layers, nowMs),
     panicThreshold: ctx.isAuthRequest ? 0 : pool.config.panic.threshold,
     isHealthRequired: ctx.isAuthRequest === true,
     tried,
     isRefused,
   };
+}
+
+function preferredIn(
+  pool: RuntimePool,
+  selectable: SelectionInput['backends'],
+  { preferredBackend }: SelectionContext,
+): Pinned | null {
+  if (preferredBackend === undefined) return null;
+  const index = pool.backends.findIndex(({ id }) => id === preferredBackend);
+  const backend = selectable[index];
+  return backend?.state === 'active' && backend.weight > 0 ? { index, exclusive: false } : null;
 }
 
 /**

@@ -123,6 +123,8 @@ export class RequestContext {
   readonly isUpgrade: boolean;
   /** Set when the pool is chosen; null if it has no affinity. */
   affinity: ClientAffinity | null = null;
+  /** The id of a backend that is chosen if it is healthy and active, and the client has no affinity. */
+  preferredBackend: string | undefined = undefined;
   /** On a route with `session` consistency: what the client's session has seen. Set when a shard has replied. */
   session: Bookmark | null = null;
   /**

@@ -1,13 +1,17 @@
 // Fetches a range of a sliced response from the origin, and makes sure that it belongs to the head's version.
 
 import { fieldsToRefresh } from '../../../core/cache/storing/revalidation.ts';
-import { classifyRange, fieldsForRange, type SlicedResponse } from '../../../core/cache/storing/slices.ts';
-import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
-import { idleLimitMs } from '../../../core/idle-limit.ts';
+import {
+  classifyRange,
+  fieldsForRange,
+  rangeOfFile,
+  type SlicedResponse,
+} from '../../../core/cache/storing/slices.ts';
+import type { ByteRange } from '../../../core/http/caching/ranges.ts';
 import { evictInAllProcesses } from '../../processes/peer-purge.ts';
 import { fetchOrigin } from '../attempts/fetch-origin.ts';
+import type { OriginResult } from '../attempts/make-attempt.ts';
 import { selectPool } from '../attempts/select-pool.ts';
-import { BodySource } from '../bodies/body-source.ts';
 import type { Truncation } from '../bodies/download.ts';
 import { exchangeOf } from '../cache/exchange.ts';
 import { lookUp } from '../cache/look-up.ts';
@@ -18,15 +22,7 @@ import { urlNameIn } from '../diagnostics/diagnose-request.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
-
-export interface OriginRange {
-  readonly type: 'range';
-  readonly source: BodySource;
-  /** Other clients may get these bytes. */
-  readonly isShared: boolean;
-  /** Call when the body has ended. */
-  done(cut?: Truncation): void;
-}
+import { OriginRun } from './origin-run.ts';
 
 export interface RangeFailure {
   readonly type: 'failed';
@@ -39,62 +35,48 @@ export async function fetchRange(
   client: RequestContext,
   head: SlicedResponse,
   range: ByteRange,
-): Promise<OriginRange | RangeFailure> {
+): Promise<OriginRun | RangeFailure> {
   const policy = client.route.cache;
   const ctx = client.forCache((fields) =>
     fieldsToRefresh({ fields, credentials: client.credentials }, head, policy),
   );
+  ctx.preferredBackend = head.sliced.backend;
   const fields = fieldsForRange(ctx.fields, head, range);
   const origin = await fetchOrigin(ctx, await selectPool(ctx), fields);
   client.state.attempts = ctx.state.attempts;
   client.state.pool = ctx.state.pool;
   client.state.backend = ctx.state.backend;
   if (origin.type === 'failed') return { type: 'failed', cause: 'origin-aborted', error: origin.error };
-  const { response, first, pool } = origin;
+  const { response, first } = origin;
   const rangeClass = classifyRange(head, range, exchangeOf(ctx, origin, fields), policy);
-  const { body } = response;
-  if ((rangeClass !== 'shared' && rangeClass !== 'own') || body === null) {
-    cancelBody(response, first);
-    origin.done();
-    // A head is of no use without its slices, so a confirmed withdrawal ends even a fresh one.
-    const remove = () => invalidateHead(ctx, head);
-    if (rangeClass === 'changed') await remove();
-    const isChanged =
-      rangeClass === 'changed' ||
-      (rangeClass === 'unconfirmed' && (await removeIfWithdrawn(ctx, head, response.status, remove)));
-    return { type: 'failed', cause: isChanged ? 'origin-changed' : 'origin-aborted' };
-  }
-  const idleMs = idleLimitMs(pool.config.timeouts);
-  return {
-    type: 'range',
-    source: new BodySource({ body, lengthBytes: rangeBytes(range), first, idleMs }),
-    isShared: rangeClass === 'shared',
-    done: (cut) => origin.done(cut && (cut === 'origin-silent' ? 'silent' : 'broken')),
-  };
+  const run =
+    rangeClass === 'shared' || rangeClass === 'own'
+      ? runOf(ctx, head, origin, rangeClass === 'shared')
+      : null;
+  if (run !== null) return run;
+  cancelBody(response, first);
+  origin.done();
+  // A head is of no use without its slices, so a confirmed withdrawal ends even a fresh one.
+  const remove = () => invalidateHead(ctx, head);
+  if (rangeClass === 'changed') await remove();
+  const isChanged =
+    rangeClass === 'changed' ||
+    (rangeClass === 'unconfirmed' && (await removeIfWithdrawn(ctx, head, response.status, remove)));
+  return { type: 'failed', cause: isChanged ? 'origin-changed' : 'origin-aborted' };
 }
 
-/** Reads a range of exactly `length` bytes. */
-export async function readRange(
-  { source, done }: OriginRange,
-  length: number,
-): Promise<Uint8Array | RangeFailure> {
-  const bytes = new Uint8Array(length);
-  let piece = await source.next();
-  for (
-    let at = 0;
-    piece.type === 'bytes' && at + piece.bytes.byteLength <= length;
-    piece = await source.next()
-  ) {
-    bytes.set(piece.bytes, at);
-    at += piece.bytes.byteLength;
-  }
-  source.cancel();
-  const cause = piece.type === 'end' ? undefined : piece.type === 'cut' ? piece.reason : 'origin-aborted';
-  done(cause);
-  return cause === undefined ? bytes : { type: 'failed', cause };
+/** The body of a response that belongs to the head. Null if it has none. */
+export function runOf(
+  ctx: RequestContext,
+  head: SlicedResponse,
+  origin: OriginResult,
+  isShared = true,
+): OriginRun | null {
+  const range = rangeOfFile(origin.response, head.sliced.bytes);
+  return range && origin.response.body && new OriginRun(ctx, origin, range, isShared);
 }
 
-async function invalidateHead(ctx: RequestContext, head: SlicedResponse): Promise<void> {
+export async function invalidateHead(ctx: RequestContext, head: SlicedResponse): Promise<void> {
   const { edge, executionCtx } = ctx;
   const { key } = ctx.keyedUrl;
   const { generation } = head.sliced;

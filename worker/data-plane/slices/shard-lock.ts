@@ -2,7 +2,7 @@
 // lease on a key under which nothing is stored, and it only saves the origin work: nothing is wrong if two hold it.
 
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
-import { sleep } from '../../../runtime/waiting.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import { startRenewingLease } from '../cache/lease.ts';
 import { lookupOptionsOf, sendLookup } from '../cache/look-up.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -13,8 +13,8 @@ const POLL_MS = 100;
 export type Lock =
   /** `release` may be called repeatedly. */
   | { readonly type: 'held'; release(): void }
-  /** `wait` resolves when the holder is done (true), or after about two seconds. */
-  | { readonly type: 'taken'; wait(): Promise<boolean> };
+  /** `wait` resolves when the holder is done (true), or after `limitMs`. */
+  | { readonly type: 'taken'; wait(limitMs: number): Promise<boolean> };
 
 /** If the shard is unavailable, the caller holds the lock. `onCall` is called for each call to the shard. */
 export async function tryLock(ctx: RequestContext, name: string, onCall = () => {}): Promise<Lock> {
@@ -28,11 +28,15 @@ export async function tryLock(ctx: RequestContext, name: string, onCall = () => 
   const lookup = await sendLookup(ctx, options);
   const { lease = null, takenBy } = lookup.type === 'decision' ? lookup : {};
   if (takenBy) {
-    const wait = async (): Promise<boolean> => {
-      onCall();
-      const { type } = await cache.awaitFill(snapshot.shardMap, { ...options, wantLease: false }, takenBy);
-      if (type === 'not-held') await sleep(POLL_MS);
-      return type === 'ended';
+    const wait = async (limitMs: number): Promise<boolean> => {
+      for (const until = edge.now() + limitMs; edge.now() < until; ) {
+        onCall();
+        const ending = cache.awaitFill(snapshot.shardMap, { ...options, wantLease: false }, takenBy);
+        const reply = await within(ending, until - edge.now());
+        if (reply === null || reply.type === 'ended') return reply !== null;
+        if (reply.type === 'not-held') await sleep(POLL_MS);
+      }
+      return false;
     };
     return { type: 'taken', wait };
   }

@@ -1,92 +1,140 @@
-// Where the slices of large responses are kept: an R2 bucket or, self-hosted, a folder behind workerd's disk service.
-// Either may lose or damage any slice, so each is stored with a checksum of its name and bytes.
+// The slice store as one download uses it. No call rejects: a store that fails has nothing and takes nothing. It also
+// keeps the download within the platform's limit on subrequests, and reports why slices are bypassed.
+import type { StoreCircuit } from '../../../core/cache/slices/slice-state.ts';
+import type { Slice } from '../../../core/cache/storing/slices.ts';
+import type { ByteRange } from '../../../core/http/caching/ranges.ts';
+import { discard } from '../../../runtime/discard.ts';
 import { within } from '../../../runtime/waiting.ts';
-import { type SliceStoreEnv, sliceBindingsOf } from '../../isolate/slice-bindings.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import { readSlice, SliceWriter, STORE_TIMEOUT_MS } from './slice-format.ts';
+import { type SliceObjects, sliceObjectsOf } from './slice-objects.ts';
 
-export interface SliceStore {
-  /** The whole slice, verified; undefined if it is lost, has another length or is corrupt. Rejects if the store is down. */
-  get(name: string, length: number): Promise<Uint8Array | undefined>;
-  /** Rejects if the store is full or down. */
-  put(name: string, bytes: Uint8Array): Promise<void>;
-}
+/** Why a slice is not read from the store or not written to it. */
+export type SliceBypass = 'slices-unavailable' | 'no-memory' | 'too-many-slices';
 
-const CHECKSUM_BYTES = 4;
-const ADMIT_TIMEOUT_MS = 5_000;
-/** A lost report only makes a slice look older than it is. */
-const REPORT_TIMEOUT_MS = 100;
+export class SliceStore {
+  readonly #ctx: RequestContext;
+  readonly #objects: SliceObjects | null;
+  readonly #bypasses = new Set<SliceBypass>();
+  #subrequests = 0;
+  readonly countSubrequest = (): void => void this.#subrequests++;
 
-/** Returns undefined without a binding. */
-export function sliceStoreOf(env: SliceStoreEnv): SliceStore | undefined {
-  const bound = sliceBindingsOf(env);
-  if (bound === null) return undefined;
-  return 'bucket' in bound ? inBucket(bound.bucket) : inFolder(bound.folder, bound.keeper);
-}
+  constructor(ctx: RequestContext) {
+    this.#ctx = ctx;
+    const objects = sliceObjectsOf(ctx.edge.env, ctx.executionCtx);
+    const counted =
+      <A extends unknown[], R>(call: (...args: A) => R) =>
+      (...args: A): R => {
+        this.#subrequests++;
+        return call(...args);
+      };
+    this.#objects = objects && {
+      get: counted(objects.get),
+      put: counted(objects.put),
+      list: counted(objects.list),
+    };
+  }
 
-function inBucket(bucket: R2Bucket): SliceStore {
-  return {
-    async get(name, length) {
-      const object = await bucket.get(name);
-      if (object?.size !== length) return void (await object?.body.cancel());
-      const bytes = new Uint8Array(await object.arrayBuffer());
-      return object.customMetadata?.crc32 === String(await checksumOf(name, bytes)) ? bytes : undefined;
-    },
-    async put(name, bytes) {
-      await bucket.put(name, bytes, { customMetadata: { crc32: String(await checksumOf(name, bytes)) } });
-    },
-  };
-}
+  /** The first reason so far. */
+  get bypass(): SliceBypass | undefined {
+    return this.#bypasses.values().next().value;
+  }
 
-/** A file is the slice followed by its checksum. The service replaces files atomically, but does not sync them. */
-function inFolder(folder: Fetcher, keeper: Fetcher): SliceStore {
-  const tell = (action: 'admit' | 'use', name: string, length: number) =>
-    keeper.fetch(`http://keeper/${action}/${name}?size=${length + CHECKSUM_BYTES}`, { method: 'POST' });
-  const reportUse = (name: string, length: number) =>
-    within(tell('use', name, length), REPORT_TIMEOUT_MS).catch(() => null);
-  return {
-    async get(name, length) {
-      const { ok, headers, body } = await folder.fetch(`http://slices/${name}`);
-      const size = length + CHECKSUM_BYTES;
-      if (!ok || body === null || Number(headers.get('Content-Length')) !== size)
-        return void (await body?.cancel());
-      // `arrayBuffer` would take a third more CPU time.
-      const reader = body.getReader({ mode: 'byob' });
-      const [{ value: file }] = await Promise.all([
-        reader.readAtLeast(size, new Uint8Array(size)),
-        reportUse(name, length),
-      ]);
-      await reader.cancel();
-      if (file?.length !== size) return undefined;
-      const bytes = file.subarray(0, length);
-      return new DataView(file.buffer).getUint32(length) === (await checksumOf(name, bytes))
-        ? bytes
-        : undefined;
-    },
-    async put(name, bytes) {
-      const room = await within(tell('admit', name, bytes.length), ADMIT_TIMEOUT_MS);
-      if (!room?.ok)
-        throw new Error((await room?.text()) || 'the main process did not grant room for a slice');
-      const checksum = new DataView(new ArrayBuffer(CHECKSUM_BYTES));
-      checksum.setUint32(0, await checksumOf(name, bytes));
-      // A stream joins the two without a copy of the slice.
-      const body = new ReadableStream({
-        start(controller) {
-          controller.enqueue(bytes);
-          controller.enqueue(new Uint8Array(checksum.buffer));
-          controller.close();
-        },
-      });
-      const { ok, status } = await folder.fetch(`http://slices/${name}`, { method: 'PUT', body });
-      if (!ok) throw new Error(`the folder of slices answered ${status}`);
-      // Other writes may have evicted it before its file existed.
-      await reportUse(name, bytes.length);
-    },
-  };
-}
+  /** A download counts once for each reason, since a report may take a subrequest. */
+  recordBypass(reason: SliceBypass): void {
+    if (this.#bypasses.has(reason)) return;
+    this.#bypasses.add(reason);
+    const { edge, executionCtx } = this.#ctx;
+    const subject = reason === 'too-many-slices' ? 'subrequest-budget' : 'slice-store';
+    if (reason === 'no-memory') edge.telemetry.recordNoMemory(executionCtx);
+    else edge.telemetry.recordSliceBypass(subject, executionCtx);
+  }
 
-/** It covers the name, so that the intact file of another slice does not pass. */
-async function checksumOf(name: string, bytes: Uint8Array): Promise<number> {
-  const stream = new crypto.DigestStream('crc32');
-  const writer = stream.getWriter();
-  await Promise.all([writer.write(new TextEncoder().encode(name)), writer.write(bytes), writer.close()]);
-  return new DataView(await stream.digest).getUint32(0);
+  /** Ends early, or at once, if the store cannot supply the range. */
+  async *read(slice: Slice, range: ByteRange, pieceBytes: number): AsyncGenerator<Uint8Array> {
+    const { reads } = this.#ctx.edge.slices;
+    const objects = this.#acquire(reads);
+    if (objects === null) return;
+    let hasBegun = false;
+    try {
+      for await (const bytes of readSlice(objects, slice, range, pieceBytes)) {
+        if (!hasBegun) this.#record(reads, true);
+        hasBegun = true;
+        yield bytes;
+      }
+      this.#record(reads, true);
+    } catch {
+      // The store may have given up on a viewer who paused.
+      if (!hasBegun) this.#record(reads, false);
+    }
+  }
+
+  async has({ name }: Slice): Promise<boolean> {
+    const object = await this.#look((objects) => objects.get(name, { first: 0, last: 0 }));
+    discard(object?.body);
+    return object !== null;
+  }
+
+  async namesOf(generation: string): Promise<ReadonlySet<string>> {
+    return new Set(await this.#look((objects) => objects.list(generation)));
+  }
+
+  /** Ask before bytes are fetched only to be stored. `write` may follow once for each true. */
+  mayWrite(): boolean {
+    const { reads, writes } = this.#ctx.edge.slices;
+    return !reads.isOpen && this.#acquire(writes) !== null;
+  }
+
+  /**
+   * Passes `pieces` on while it writes them. Returns whether they were the whole slice, and are stored. `isHeldUp` tells
+   * whether a client has slowed the write down, so that its failure says nothing about the store.
+   */
+  async *write(
+    slice: Slice,
+    pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    isHeldUp = () => false,
+  ): AsyncGenerator<Uint8Array, boolean> {
+    const { writes } = this.#ctx.edge.slices;
+    let writer = this.#objects && new SliceWriter(this.#objects, slice);
+    const fail = (): void => {
+      writer?.abort();
+      writer = null;
+      if (!isHeldUp()) this.#record(writes, false);
+    };
+    let at = slice.first;
+    try {
+      for await (const bytes of pieces) {
+        await writer?.write(bytes).catch(fail);
+        at += bytes.byteLength;
+        if (at > slice.last) await writer?.close().then(() => this.#record(writes, true), fail);
+        yield bytes;
+      }
+      return at > slice.last && writer !== null;
+    } finally {
+      writer?.abort();
+    }
+  }
+
+  async #look<T>(call: (objects: SliceObjects) => Promise<T>): Promise<T | null> {
+    const { reads } = this.#ctx.edge.slices;
+    const objects = this.#acquire(reads);
+    if (objects === null) return null;
+    const calling = call(objects).then((value) => ({ value }));
+    const result = await within(calling, STORE_TIMEOUT_MS).catch(() => null);
+    this.#record(reads, result !== null);
+    return result?.value ?? null;
+  }
+
+  #acquire(circuit: StoreCircuit): SliceObjects | null {
+    const { edge } = this.#ctx;
+    const hasBudget = this.#subrequests < edge.slices.subrequestsMax;
+    if (hasBudget && this.#objects !== null && circuit.tryAcquire(edge.now())) return this.#objects;
+    this.recordBypass(hasBudget ? 'slices-unavailable' : 'too-many-slices');
+    return null;
+  }
+
+  #record(circuit: StoreCircuit, hasSucceeded: boolean): void {
+    circuit.record(hasSucceeded, this.#ctx.edge.now());
+    if (!hasSucceeded) this.recordBypass('slices-unavailable');
+  }
 }

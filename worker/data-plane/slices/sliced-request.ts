@@ -1,5 +1,5 @@
 // What a route with `maxSlicedBytes` adds to the request pipeline: range requests that miss wait for one of them to
-// store the head, and a head is answered with bytes from slices. The first slice is opened before the headers are sent,
+// store the head, and a head is answered with bytes from slices. The first bytes are read before the headers are sent,
 // so that the request can still start over or pass through.
 
 import { isNotCachedReason } from '../../../core/cache/not-cached-reasons.ts';
@@ -14,8 +14,11 @@ import { Download } from '../bodies/download.ts';
 import { respondFromHead } from '../cache/build-response.ts';
 import { type CacheForward, discardBodies, type Miss } from '../cache/cache-result.ts';
 import { recipientOf } from '../cache/resume-body.ts';
+import type { NewHead } from '../cache/store.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { HandlerResult } from '../request/stage.ts';
+import { runOf } from './fetch-range.ts';
+import type { OriginRun } from './origin-run.ts';
 import { tryLock } from './shard-lock.ts';
 import { type Opened, SliceReader } from './slice-reader.ts';
 
@@ -29,8 +32,7 @@ type Restart = (slicing: SlicedRequest) => HandlerResult | Promise<HandlerResult
 
 /** After other misses, another request's response would not spare this one its own. */
 const SHARED_REASONS: ReadonlySet<string> = new Set(['uri-miss', 'vary-miss', 'stale']);
-/** Each wait takes up to two seconds. */
-const WAITS_MAX = 3;
+const HEAD_WAIT_MS = 6_000;
 
 export class SlicedRequest {
   readonly #ctx: RequestContext;
@@ -67,7 +69,7 @@ export class SlicedRequest {
     discardBodies(cached);
     const lock = await tryLock(ctx, cached.key);
     if (lock.type === 'held') this.#release = lock.release;
-    else for (let waits = 0; waits < WAITS_MAX && !(await lock.wait()); ) waits++;
+    else await lock.wait(HEAD_WAIT_MS);
     try {
       // The holder of the lock looks again too, since the previous one may have just stored the head.
       return await this.#restart(this);
@@ -77,41 +79,55 @@ export class SlicedRequest {
     }
   }
 
-  /** `origin` is the response that has brought or confirmed the head. */
+  /** The client gets the body of `origin`, from which the slices are cut, while the shard stores the head. */
+  respondToFirst(
+    { stored, written }: NewHead,
+    status: CacheStatus,
+    origin: OriginResult,
+  ): Promise<HandlerResult> {
+    const release = this.#release;
+    this.#release = () => {};
+    this.#ctx.executionCtx.waitUntil(written.finally(release));
+    return this.respond(stored, status, origin, runOf(this.#ctx, stored, origin));
+  }
+
+  /** `origin` is the response that has brought or confirmed the head, and `run` its body. */
   async respond(
     head: SlicedResponse,
     status: CacheStatus,
     origin: OriginResult | null,
+    run: OriginRun | null = null,
   ): Promise<HandlerResult> {
     const ctx = this.#ctx;
     const { edge, method, ownFields: fields, state, executionCtx } = ctx;
     this.#hasHead = true;
     this.#release();
     const reply = respondFromStored(head, { method, fields }, head.sliced.bytes, edge.now());
+    if (reply.body.type === 'none' || reply.body.type === 'ranges') run?.close();
     if (reply.body.type === 'none') return respondFromHead(ctx, head, reply, null, status, origin);
     if (reply.body.type === 'ranges') return this.#passThrough('range');
-    if (edge.unstableFiles.has(ctx.keyedUrl.key, edge.now())) return this.#passThrough('unstable-etag');
+    if (run === null && edge.unstableFiles.has(ctx.keyedUrl.key, edge.now()))
+      return this.#passThrough('unstable-etag');
     const range = reply.body.type === 'range' ? reply.body.range : { first: 0, last: head.sliced.bytes - 1 };
-    const memory = edge.budget.open();
-    const reader = new SliceReader(ctx, head, range, memory);
+    const reader = new SliceReader(ctx, head, range, run);
     const opening = reader.open().then((first) => ({
       first,
       download: first.type === 'failed' ? null : new Download(recipientOf(ctx, head), rangeBytes(range)),
     }));
     const send = async (): Promise<void> => {
-      const { first, download } = await opening;
+      const { download } = await opening;
       if (download !== null)
-        await reader.send(first, download).catch((cause) => {
+        await reader.send(download).catch((cause) => {
           console.error('roundel: a download from slices failed', cause);
           download.truncate('cache-aborted');
         });
     };
-    executionCtx.waitUntil(holdMemory(memory, send));
+    executionCtx.waitUntil(holdMemory(reader.memory, send).finally(() => reader.close()));
     const { first, download } = await opening;
     if (first.type === 'failed') return first.error ?? this.#recover(first.cause === 'origin-changed');
     const shown = statusWith(status, first);
     state.cache = shown.type === 'hit' ? 'hit' : shown.forward;
-    if (first.type === 'range' && isNotCachedReason(first.bypass))
+    if (first.bypass !== undefined && isNotCachedReason(first.bypass))
       state.notCached = { reason: first.bypass, header: null };
     return respondFromHead(ctx, head, reply, download?.readable ?? null, shown, origin);
   }
@@ -137,8 +153,8 @@ export class SlicedRequest {
 const keyOfHeadless = ({ key }: CacheForward): string => `headless ${key}`;
 
 /** The headers can only tell about the first slice. */
-function statusWith(status: CacheStatus, first: Opened): CacheStatus {
-  if (first.type === 'range') return { type: 'forward', forward: 'bypass', detail: first.bypass };
-  const isFetched = first.type === 'slice' && first.storing !== null;
-  return isFetched && status.type === 'hit' ? { type: 'forward', forward: 'partial' } : status;
+function statusWith(status: CacheStatus, { type, bypass }: Opened): CacheStatus {
+  if (bypass !== undefined) return { type: 'forward', forward: 'bypass', detail: bypass };
+  if (status.type !== 'hit' || type === 'stored') return status;
+  return type === 'collapsed' ? { ...status, collapsed: true } : { type: 'forward', forward: 'partial' };
 }

@@ -2,19 +2,21 @@
 import { describe, expect, it } from 'vitest';
 import { withFallback } from '../../../../core/cache/fallback.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
+import { PASS_THROUGH_MS, UnstableFiles } from '../../../../core/cache/slices/unstable-files.ts';
 import { decodeStored, encodeStored } from '../../../../core/cache/stored-response.ts';
 import { evaluateHeadResponse } from '../../../../core/cache/storing/head-update.ts';
 import { tagsToOffer } from '../../../../core/cache/storing/offer-variants.ts';
 import {
   asWhole,
   classifyRange,
+  endOfRun,
+  gapIn,
   SLICE_BYTES,
   type SlicedResponse,
   sliceAt,
   slicingRefusal,
 } from '../../../../core/cache/storing/slices.ts';
 import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
-import { PASS_THROUGH_MS, UnstableFiles } from '../../../../core/cache/unstable-files.ts';
 import { DEFAULT_CACHE_POLICY as POLICY } from '../../../support/default-cache-policy.ts';
 
 type Headers = Record<string, string | undefined>;
@@ -81,6 +83,24 @@ describe('a head', () => {
   });
 });
 
+it.each([
+  [['g/0', 'g/3', 'g/5'], 6, 3 * SLICE_BYTES - 1],
+  [['g/1', 'g/2'], 6, 2 * SLICE_BYTES - 1],
+  [['other/2', 'g/5'], 3, 3 * SLICE_BYTES],
+])('ends a run from the second slice before the next of %j', (stored, lastSlice, end) => {
+  const body = { generation: 'g', bytes: 6 * SLICE_BYTES + 1 };
+  expect(endOfRun(body, sliceAt(body, SLICE_BYTES), lastSlice * SLICE_BYTES, new Set(stored))).toBe(end);
+});
+
+it.each([
+  [10, 19, null],
+  [11, 19, { first: 10, last: 10 }],
+  [10, 18, { first: 19, last: 19 }],
+  [11, 18, { first: 10, last: 19 }],
+])('completes the bytes %i to %i of a slice with one range', (first, last, gap) =>
+  expect(gapIn({ first: 10, last: 19 }, { first, last })).toEqual(gap),
+);
+
 describe('a large response', () => {
   it.each([
     ['a range', exchange(206), null],
@@ -102,13 +122,20 @@ describe('the response to a request for a slice', () => {
     ['without an ETag', exchange(206, { etag: undefined }), 'changed'],
     ['in another encoding', exchange(206, { 'content-encoding': 'gzip' }), 'changed'],
     ['from another offset', exchange(206, { 'content-range': 'bytes 1-9/100' }), 'changed'],
-    ['with fewer bytes', exchange(206, { 'content-range': 'bytes 0-8/100' }), 'changed'],
+    ['with fewer bytes', exchange(206, { 'content-range': 'bytes 0-8/100' }), 'shared'],
     ['of a longer file', exchange(206, { 'content-range': 'bytes 0-9/101' }), 'changed'],
     ['with a contradictory length', exchange(206, { 'content-length': '11' }), 'changed'],
     ['marked private', exchange(206, { 'cache-control': 'private' }), 'unconfirmed'],
     ['with a new Vary', exchange(206, { vary: 'cookie' }), 'changed'],
     ['for Authorization', exchange(206, {}, { authorization: 'Bearer a' }), 'own'],
-    ['with the whole file', exchange(200), 'changed'],
+    ['with the range and status 200', exchange(200), 'shared'],
+    ['with the whole file', exchange(200, { 'content-range': undefined, 'content-length': '100' }), 'shared'],
+    [
+      'with a 200 of another length',
+      exchange(200, { 'content-range': undefined, 'content-length': '10' }),
+      'changed',
+    ],
+    ['with a 200 of unknown length', exchange(200, { 'content-range': undefined }), 'changed'],
     ['416', exchange(416), 'changed'],
     ['404', exchange(404), 'unconfirmed'],
     ['403', exchange(403), 'unconfirmed'],

@@ -51,6 +51,18 @@ describe('requestedRanges', () => {
     );
   });
 
+  it('accepts any number of ascending ranges, and only a few in another order', () => {
+    const specs = Array.from({ length: 1_000 }, (_, n) => `${2 * n}-${2 * n}`);
+    const lists = [
+      specs,
+      specs.slice(0, 16).reverse(),
+      specs.slice(0, 17).reverse(),
+      [...specs, '1998-1999'],
+    ];
+    const types = lists.map((list) => requestedRanges(`bytes=${list}`, 2_000).type);
+    expect(types).toEqual(['ranges', 'ranges', 'ignored', 'ignored']);
+  });
+
   it.each(['bytes=1-2 3-4', 'bytes:1-2', 'bytes 1-2', '=1-2', 'bytes=1-2;3-4', 'bytes=1.0-2', 'bytes=１-2'])(
     'ignores the malformed %j',
     (value) => {

@@ -1,7 +1,7 @@
 // Remembers the URLs whose slices keep belonging to other versions than their heads, as when the backends of a pool give
 // one file different ETags. Slicing such a URL would abort one download after another, so it passes through for a while.
 
-import { LruMap } from '../lru-map.ts';
+import { LruMap } from '../../lru-map.ts';
 
 const REPEAT_MS = 60_000;
 export const PASS_THROUGH_MS = 600_000;
