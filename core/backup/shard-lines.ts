@@ -51,13 +51,15 @@ export interface LinesBudget {
 
 /** A turn takes about a millisecond. */
 const BUDGET: LinesBudget = {
-  turn: { rows: 32, bytes: 256 * 1024 },
+  turn: { rows: 64, bytes: 256 * 1024 },
   catchUp: { rows: 512, bytes: 1024 * 1024 },
-  turns: 128,
+  turns: 64,
   characters: 2 * 1024 * 1024,
 };
-/** A write takes several turns of the event loop. With this pause, it waits for few turns of the export. */
-const PAUSE_BESIDE_WRITES_MS = 3;
+/** Beside writes, the export works this long and then pauses as long, so it takes at most half of the thread. */
+const PAUSE_MS = 3;
+/** On Cloudflare, the clock stands still between two pauses. */
+const TURNS_PER_PAUSE_MAX = 3;
 
 /** Small enough to read right up to a corrupt page. */
 const ONE_ROW: FeedBudget = { rows: 1, bytes: 1 };
@@ -81,6 +83,7 @@ export class ShardLinesCollector {
   #hasFailed = false;
   #isRestoring = false;
   #turns = 0;
+  #sincePause: { readonly startedAt: number; turns: number } | null = null;
   #startedAt: number | null = null;
   #starts = 0;
   #entries = 0;
@@ -92,9 +95,12 @@ export class ShardLinesCollector {
     this.#budget = budget;
   }
 
-  /** How long to wait before the next turn. */
-  get pauseMs(): number {
-    return this.#sawWrites && !this.#lags ? PAUSE_BESIDE_WRITES_MS : 0;
+  /** How long to wait before the next turn, or null if it follows at once. */
+  pauseAt(nowMs: number): number | null {
+    const { startedAt = nowMs, turns = 0 } = this.#sincePause ?? {};
+    if (nowMs - startedAt < PAUSE_MS && turns < TURNS_PER_PAUSE_MAX && !this.#lags) return null;
+    this.#sincePause = null;
+    return this.#sawWrites && !this.#lags ? PAUSE_MS : 0;
   }
 
   /**
@@ -104,6 +110,8 @@ export class ShardLinesCollector {
    */
   turn(state: ReplicaState, store: ReplicaStore, nowMs: number): ShardLines | 'more' | 'behind' {
     let isCurrent = false;
+    this.#sincePause ??= { startedAt: nowMs, turns: 0 };
+    this.#sincePause.turns += 1;
     try {
       const page = this.#addPage(state, store, nowMs);
       if (page === null) return 'behind';

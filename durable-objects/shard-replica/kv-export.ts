@@ -31,6 +31,7 @@ export async function exportKv(
     const lines = collector.turn(state, store, Date.now());
     if (lines === 'behind') return { type: 'not-ready', reason: 'behind' };
     if (lines !== 'more') return lines;
-    await sleep(collector.pauseMs);
+    const pauseMs = collector.pauseAt(Date.now());
+    if (pauseMs !== null) await sleep(pauseMs);
   }
 }

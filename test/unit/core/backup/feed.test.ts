@@ -152,9 +152,21 @@ describe('a replica that collects lines', () => {
     const pausesAfter = (writes: number) => {
       for (let n = 0; n < writes; n++) solo.command(put(kvEntryKey('a', `${n}`), '{}'));
       collector.turn(solo.state, solo.store, solo.now);
-      return collector.pauseMs > 0;
+      return (collector.pauseAt(solo.now + 10) ?? 0) > 0;
     };
     expect([0, 0, 4, 0].map(pausesAfter)).toEqual([false, false, false, true]);
+  });
+
+  it('pauses after 3 ms, or after three turns where the clock stands still', () => {
+    const solo = new Solo();
+    for (const name of 'abcdefgh') solo.command(put(kvEntryKey('app', name), '{}'));
+    const collector = new ShardLinesCollector(null, 'linearizable', { ...budget, turns: 99 });
+    const pauseAfter = (ms: number) => {
+      collector.turn(solo.state, solo.store, solo.now);
+      solo.now += ms;
+      return collector.pauseAt(solo.now);
+    };
+    expect([2, 1, 3, 0, 0, 0].map(pauseAfter)).toEqual([null, 0, 0, null, null, 0]);
   });
 
   it.each([
