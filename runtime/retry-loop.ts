@@ -16,6 +16,7 @@ import {
   isMoved,
   needsRelay,
   type PrimaryHint,
+  seesProgress,
   timeoutFailure,
 } from '../core/sharding/group-call.ts';
 import { NearestReplica } from '../core/sharding/nearest-replica.ts';
@@ -181,6 +182,7 @@ export class RetryLoop {
         this.#nearest.recordFailure(groupId, call.target, call.hint.primary, now() - begun.startedAt);
       // Time spent on a slow replica, or on this isolate's own event loop, is not taken from the other replicas.
       if (!isDeadlineFixed) deadlineAt += Math.max(0, now() - begun.startedAt - limitMs);
+      if (!isDeadlineFixed && seesProgress(call, reply)) deadlineAt = now() + deadlineMs;
       if (reply.type === 'not-primary' || reply.type === 'deposed') this.#updatePrimaryHint(groupId, reply);
       if (needsRelay(call) && !isMoved(reply)) this.#relays.removeRelay(groupId);
       let move = afterFailure(call, reply, deadlineAt - now(), replicas.length, random.next(), seeksSurvivor);

@@ -14,7 +14,7 @@ type FailureReason =
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
   /** The replica was the primary when it accepted the request, but no longer is. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
-  | { readonly type: 'not-ready'; readonly reason: string }
+  | { readonly type: 'not-ready'; readonly reason: string; readonly intents?: number }
   | { readonly type: 'overloaded' }
   | { readonly type: 'unknown-protocol' }
   | { readonly type: 'timed-out' }
@@ -48,6 +48,8 @@ export interface GroupCall {
   readonly turns: number;
   /** An attempt may have been executed although no reply came. */
   readonly maybeDone: boolean;
+  /** The intents of the transaction that a read waited for in the last attempt. */
+  readonly intents?: number;
 }
 
 export type NextMove =
@@ -68,6 +70,9 @@ const PROMPT_TURNS = 3;
 const RECOVERING_TRIES = 5;
 /** A primary holds a call for a locked key for a second. A try with less time would only make the outcome unknown. */
 const LOCKED_TRY_MS = 1_500;
+
+/** A primary holds each of these attempts for a second. */
+const WAITING_TRIES_MAX = 30;
 
 /** `via`: the replica that relays requests to the primary; null = call the primary directly. */
 export function beginCall(hint: PrimaryHint, via: number | null = null): GroupCall {
@@ -139,9 +144,17 @@ export function afterFailure(
   // not wait that long for each.
   const isPrompt = turns > call.turns && (turns <= PROMPT_TURNS || isNewerView);
   const afterMs = isPrompt ? 0 : backoffMs(BACKOFF, tries, jitter);
-  return leftMs > afterMs
-    ? { type: 'try', call: { hint, target, suspects, isCutOff, isDenied, tries, turns, maybeDone }, afterMs }
-    : giveUp;
+  const next = { hint, target, suspects, isCutOff, isDenied, tries, turns, maybeDone };
+  const intents = isLocked ? failure.intents : undefined;
+  return leftMs > afterMs ? { type: 'try', call: intents ? { ...next, intents } : next, afterMs } : giveUp;
+}
+
+/**
+ * True if a read waits for a decided transaction that has applied some of its parts since the last attempt. The read's
+ * deadline then starts again, because a large transaction is confirmed long before its last part is applied.
+ */
+export function seesProgress({ intents = 0, tries }: GroupCall, failure: FailedTry): boolean {
+  return failure.type === 'not-ready' && (failure.intents ?? intents) < intents && tries < WAITING_TRIES_MAX;
 }
 
 /** The failure of an attempt that timed out. It counts as an overload if the call has been shed meanwhile. */
@@ -190,7 +203,7 @@ function isFinal(failure: FailedTry): boolean {
 
 /** Advice for failures that do not end by themselves. */
 const NEXT_STEP: Readonly<Record<string, string>> = {
-  locked: ': a cross-shard transaction locks the key until the shard of its first key responds',
+  locked: ': a transaction locks the key until it is applied, which needs the shard of its first key',
   'storage-full': ': the shard has no space for more tagged keys; delete or purge some',
   moved: ': resharding is in progress, and no shard serves these keys yet; see `roundel status`',
   'majority-lost':

@@ -587,7 +587,7 @@ type RefusalReason =
   | { readonly type: 'not-primary'; readonly view: number; readonly primary: number }
   /** The replica was the primary until just now. A command may or may not take effect. */
   | { readonly type: 'deposed'; readonly view: number; readonly primary: number }
-  | { readonly type: 'not-ready'; readonly reason: NotReady }
+  | { readonly type: 'not-ready'; readonly reason: NotReady; readonly intents?: number }
   | { readonly type: 'overloaded' }
   | { readonly type: 'unknown-protocol' }
   /** No reply in time. A command may or may not take effect; a read has no result. */

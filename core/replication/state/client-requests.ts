@@ -280,7 +280,12 @@ export type ClientReply =
   /** The reply to `suspect`: the primary that this replica knows. */
   | { readonly type: 'suspected'; readonly view: number; readonly primary: number }
   /** This replica cannot serve the request yet. Try again later with the same request id. */
-  | { readonly type: 'not-ready'; readonly reason: NotReady }
+  | {
+      readonly type: 'not-ready';
+      readonly reason: NotReady;
+      /** For a `locked` read: how many intents the transaction still has here. Once it is decided, they get fewer. */
+      readonly intents?: number;
+    }
   | { readonly type: 'overloaded' }
   /** The command or chunk is larger than a log item may be. It was not logged and never will be. */
   | { readonly type: 'too-large'; readonly bytes: number; readonly bytesMax: number };

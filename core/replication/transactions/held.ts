@@ -10,7 +10,7 @@ import { type Command, type Prepare, writesOf } from '../state/commands.ts';
 import { appliedPosition } from '../state/log-position.ts';
 import type { HeldCommand, PendingItem, PrimaryState } from '../state/primary-state.ts';
 import { reply, type Step } from '../state/step.ts';
-import { conflicts, hasIntents, intentId, intentsOf, type Lock, lockOf } from './intents.ts';
+import { conflicts, hasIntents, intentId, intentsOf, type Lock, lockOf, readMeetsIntent } from './intents.ts';
 import { scheduleOverdueCheck } from './overdue.ts';
 
 export const LOCKED: ClientReply = { type: 'not-ready', reason: 'locked' };
@@ -145,11 +145,22 @@ export function refuseHeld(step: Step, primary: PrimaryState): void {
     else primary.held.push(one);
   }
   for (const read of primary.heldReads.splice(0)) {
-    if (isOver(read)) reply(step, read.id, LOCKED);
+    if (isOver(read)) reply(step, read.id, lockedRead(step, read));
     else primary.heldReads.push(read);
   }
   // A request needs these keys, so the next query to a silent home shard is not delayed.
   scheduleOverdueCheck(step, primary, false);
+}
+
+/** Counts all intents of the transaction that the read waits for, so that its caller can see it make progress. */
+function lockedRead(step: Step, { key, span, arrivedOp }: PrimaryState['heldReads'][number]): ClientReply {
+  const intents = [...intentsOf(step).values()];
+  const first = intents.find((intent) => readMeetsIntent(step, key, span, arrivedOp, [intent]));
+  return {
+    type: 'not-ready',
+    reason: 'locked',
+    intents: intents.filter(({ attempt }) => attempt === first?.attempt).length,
+  };
 }
 
 function drop(step: Step, primary: PrimaryState, pending: PendingItem, refusal: ClientReply): void {

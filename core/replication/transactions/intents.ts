@@ -153,8 +153,9 @@ export function readMeetsIntent(
   key: string,
   span: ReadSpan | undefined,
   arrivedOp = Infinity,
+  among: Iterable<Intent> = intentsOf(step).values(),
 ): boolean {
-  for (const intent of intentsOf(step).values()) {
+  for (const intent of among) {
     const { keys } = lockOf(intent);
     if (span === undefined) {
       if (keys.has(key)) return true;

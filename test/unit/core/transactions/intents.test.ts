@@ -66,10 +66,24 @@ describe('a write of a locked key', () => {
     const { shards, b, finish } = committed([add('b1')]);
     const outcome = [shards.command('b', add('b1'), 'once'), shards.request('b', readOf('b1'))];
     shards.advanceTime(1_000);
-    expect(outcome).toEqual([{ value: LOCKED }, { value: LOCKED }]);
+    expect(outcome).toEqual([{ value: LOCKED }, { value: { ...LOCKED, intents: 1 } }]);
     expect(b.state.primary).toMatchObject({ pendingCount: 0, queueBytes: 0 });
     finish();
     expect(shards.command('b', add('b1'), 'once').value).toMatchObject({ result: { value: 2 } });
+  });
+
+  it('tells a read how many parts of its transaction are left, and not of others', () => {
+    const shards = new SoloShards();
+    const parts = ['b1', 'b2', 'b3'].map((name, part) => ({ ...prepareOf([add(name)]), part }));
+    for (const prepare of [prepareOf([add('b9')], 'other'), ...parts]) shards.command('b', prepare, '');
+    const refusal = () => {
+      const read = shards.request('b', readOf('b3'));
+      shards.advanceTime(1_000);
+      return read.value;
+    };
+    expect(refusal()).toEqual({ ...LOCKED, intents: 3 });
+    shards.command('b', { type: 'finish', attempt: 'x', part: 0, committedOp: null, keys: [] }, '');
+    expect(refusal()).toEqual({ ...LOCKED, intents: 2 });
   });
 
   it('is sent to the same replica again, unless that try would time out', () => {
