@@ -5,11 +5,12 @@ import type { Backend } from '../config/schema/schema.ts';
 import { compileHasUsableBackend } from '../config/warnings/pool-warnings.ts';
 import { listed, plain } from '../text/plain-text.ts';
 import { noRoute, noUsableBackend, sentence } from '../text/sentences.ts';
+import { kvBytesOf } from './check-shards.ts';
 import type { Commands } from './commands.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 
 /** O(routes + backends). */
-export function checkConfig({ pools, version }: StatusInputs, commands: Commands): Problem[] {
+export function checkConfig({ pools, version, shards }: StatusInputs, commands: Commands): Problem[] {
   if (pools.type === 'silent') return [];
   const { config } = pools.value;
   const current = version.type === 'known' ? version.value : null;
@@ -19,6 +20,9 @@ export function checkConfig({ pools, version }: StatusInputs, commands: Commands
   };
   const rollback = rollbackAdvice(current?.version ?? 1, commands);
   if (config.routes.length === 0) {
+    // A deployment that only stores keys needs no configuration.
+    const hasKeys = shards.type === 'known' && shards.value.some((shard) => kvBytesOf(shard) > 0);
+    if (hasKeys && Object.keys(config.pools).length === 0) return [];
     const send = commands.put(['config'], 'my.json');
     return [
       problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${rollback}`),

@@ -142,7 +142,7 @@ function checkCapacity(
   return { severity: 'warning', since: null, event: null, what, todo, isWorking: true };
 }
 
-function kvBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
+export function kvBytesOf({ holds, bytes, pairBytes }: ShardSeen): number {
   return (holds === 'pairs' ? bytes : pairBytes) ?? 0;
 }
 

@@ -294,6 +294,15 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(callsIn(problems[0]?.todo ?? '')).toEqual(['GET /v1/shards']);
   });
 
+  it.each<[string, ConfigDocument, number, boolean]>([
+    ['only stores keys', {}, 100, true],
+    ['has no keys either', {}, 0, false],
+    ['has pools', { pools: document.pools }, 100, false],
+  ])('a deployment without routes that %s', (_, config, bytes, ok) => {
+    const shards = known([shard(['normal', 'normal', 'normal'], { bytes })]);
+    expect(status({ pools: poolsOf(config), shards }).ok).toBe(ok);
+  });
+
   it.each<[string, ConfigDocument, string, string[]]>([
     ['no route', { pools: document.pools }, 'has no routes, so every request gets 404', ['PUT /v1/config']],
     [
