@@ -113,6 +113,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.retention(request);
   }
 
+  changeHolds(request: RetentionRequest): Promise<RetentionView> {
+    return this.retention(request);
+  }
+
   job(request: JobRequest, progress?: JobProgress): Promise<JobView> {
     return this.#jobs.job(request, progress);
   }

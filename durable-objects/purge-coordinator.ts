@@ -93,6 +93,10 @@ export class PurgeCoordinator
     return this.#as(BackupDriver).status(everyHours, version);
   }
 
+  async hasBackup(file: string): Promise<boolean> {
+    return this.#as(BackupDriver).has(file);
+  }
+
   async remindOfShards(): Promise<void> {
     return this.#as(ResizeDriver).remind();
   }

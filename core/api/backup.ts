@@ -1,5 +1,5 @@
 // Schemas and types of the admin API's responses about restores and held backups. A held backup is the last one from
-// before a shard reset; it is kept until it has been restored.
+// before a loss; it is kept until it has been restored.
 import * as z from 'zod';
 import type { Infer } from './common.ts';
 
@@ -45,10 +45,28 @@ export const heldBackupSchema = z
   })
   .meta({ id: 'HeldBackup' });
 
+const slotRanges = z
+  .array(slots)
+  .describe("The first and last slot of each of the shard's ranges at that time.");
+
+const lostKeysSchema = z.object({
+  file: z.string(),
+  namespace: z.string(),
+  keys: z.int().describe('Its permanent keys in that file, estimated from a sample.'),
+  lost: z.int().describe('How many of them the next backup lacks.'),
+  noticedAt: z.int().describe('When that backup began, in epoch ms.'),
+});
+
 export const heldBackupsSchema = z
   .object({
     revision: z.int().meta({ description: 'For `POST backups/restored`.' }),
-    held: z.array(heldBackupSchema).meta({ description: 'One entry for each shard reset, oldest first.' }),
+    held: z
+      .array(heldBackupSchema.extend({ slots: slotRanges.optional() }))
+      .meta({ description: 'One entry for each shard reset, oldest first.' }),
+    losses: z.array(lostKeysSchema).meta({
+      description: 'The namespaces of which the next backup has lost most permanent keys, oldest first.',
+    }),
+    manual: z.array(z.string()).meta({ description: 'The files that an operator holds.' }),
   })
   .meta({ id: 'HeldBackups' });
 

@@ -1,9 +1,12 @@
-// Tracks which backup files are held (exempt from deletion) because a shard reset has lost data that only they have.
+// Tracks which backup files are held (exempt from deletion) because only they have lost data: after a shard reset,
+// after their successor has lost most of a namespace, or by an operator's request.
 // The Directory, the singleton object that stores the shard map, saves this state in the transaction of the reset, so a
 // hold outlasts the backup driver's storage. Revisions order the backups, resets and restores, because a clock may have
 // been wrong.
-import type { HeldBackup } from '../api/backup.ts';
+import type { HeldBackup, HeldBackups } from '../api/backup.ts';
+import { mayOverlap, type SlotRanges } from '../sharding/slot-map.ts';
 import { isStartedAt } from './backup-files.ts';
+import type { LostKeys } from './key-sample.ts';
 
 export interface Retention {
   /** Grows with each change. */
@@ -12,6 +15,12 @@ export interface Retention {
   readonly last: { readonly file: string; readonly revision: number } | null;
   /** One for each reset whose hold has not ended, oldest first. */
   readonly holds: readonly Hold[];
+  /** Oldest first. */
+  readonly losses?: readonly LossHold[];
+  /** The files that an operator holds. */
+  readonly manual?: readonly string[];
+  /** The last file whose reset an operator has accepted. Its successor is known to lack keys. */
+  readonly released?: string;
 }
 
 export interface ShardReset {
@@ -19,6 +28,8 @@ export interface ShardReset {
   readonly resetAt: number;
   /** The shard has kept a surviving replica's data, which may still be older than the backup. */
   readonly isKept: boolean;
+  /** The shard's slots at that time. Release 0.3.0 records none. */
+  readonly slots?: SlotRanges;
 }
 
 interface Hold extends ShardReset {
@@ -27,6 +38,14 @@ interface Hold extends ShardReset {
   readonly file: string | null;
   /** The revision of the restore that recovered the data. The file is kept until a later backup contains that data. */
   readonly restoredIn: number | null;
+  /** That restore wrote only the shard's slots. */
+  readonly isRestoredAlone?: boolean;
+}
+
+interface LossHold extends LostKeys, Pick<Hold, 'restoredIn'> {
+  readonly file: string;
+  /** When the backup began that lacks the keys. */
+  readonly noticedAt: number;
 }
 
 export interface CompletedBackup {
@@ -35,6 +54,10 @@ export interface CompletedBackup {
   readonly startedAt: number;
   /** The revision that was read together with its shard map. Null if an earlier release began it. */
   readonly revision: number | null;
+  /** Its permanent keys. */
+  readonly keys?: readonly (readonly [namespace: string, keys: number])[] | undefined;
+  /** Its predecessor, if it has lost most of some namespaces since. */
+  readonly loss?: { readonly file: string; readonly namespaces: readonly LostKeys[] } | undefined;
 }
 
 interface CompletedRestore {
@@ -43,26 +66,35 @@ interface CompletedRestore {
   readonly startedAt: number;
   /** The revision from before the restore began. */
   readonly revision: number;
+  /** Without either, the whole file was restored. */
+  readonly shards?: readonly number[] | undefined;
+  readonly namespaces?: readonly string[] | undefined;
 }
 
 export type RetentionRequest =
   | { readonly type: 'read' }
   | CompletedBackup
   | CompletedRestore
-  | { readonly type: 'release'; readonly file: string };
+  | { readonly type: 'hold' | 'release'; readonly file: string };
 
 export const NO_RETENTION: Retention = { revision: 1, last: null, holds: [] };
 
-export function afterReset({ revision, last, holds }: Retention, reset: ShardReset): Retention {
-  const hold = { ...reset, revision: revision + 1, file: last?.file ?? null, restoredIn: null };
+/** Keys that come and go, as in a queue, would hold every backup. Beyond this limit, the smallest losses give way. */
+const LOSS_FILES_MAX = 10;
+/** Further namespaces of one loss share an entry, which a restore by namespace does not end. */
+const NAMESPACES_MAX = 20;
+export const OTHER_NAMESPACES = 'other namespaces';
+
+export function afterReset(state: Retention, reset: ShardReset): Retention {
+  const revision = state.revision + 1;
+  const hold = { ...reset, revision, file: state.last?.file ?? null, restoredIn: null };
   // Without scheduled backups, nothing else would remove the holds that have no file.
-  const earlier = holds.filter(({ file }) => file !== null);
-  // A restore that has no backup yet is outstanding again.
-  return {
-    revision: hold.revision,
-    last,
-    holds: [...earlier.map((one) => ({ ...one, restoredIn: null })), hold],
-  };
+  const earlier = state.holds.filter(({ file }) => file !== null);
+  // A restore that has no backup yet is outstanding again, unless it wrote only to other shards.
+  const reopened = earlier.map((one) =>
+    one.isRestoredAlone && !mayOverlap(one.slots, reset.slots) ? one : { ...one, restoredIn: null },
+  );
+  return { ...state, revision, holds: [...reopened, hold] };
 }
 
 /** Returns the same object if the request changes nothing. */
@@ -74,14 +106,31 @@ export function afterRequest(state: Retention, request: RetentionRequest): Reten
       return afterBackup(state, request);
     case 'restored':
       return afterRestore(state, request);
-    case 'release': {
-      const holds = state.holds.filter(({ file }) => file !== request.file);
-      return holds.length === state.holds.length ? state : { ...state, revision: state.revision + 1, holds };
+    case 'hold': {
+      const { manual = [], revision } = state;
+      if (manual.includes(request.file)) return state;
+      return { ...state, revision: revision + 1, manual: [...manual, request.file].sort() };
     }
+    case 'release':
+      return afterRelease(state, request.file);
   }
 }
 
-function afterBackup(state: Retention, { file, startedAt, revision }: CompletedBackup): Retention {
+function afterRelease(state: Retention, file: string): Retention {
+  if (!heldFiles(state).includes(file)) return state;
+  const { holds, losses = [], manual = [] } = state;
+  return {
+    ...state,
+    revision: state.revision + 1,
+    holds: holds.filter((hold) => hold.file !== file),
+    losses: losses.filter((loss) => loss.file !== file),
+    manual: manual.filter((other) => other !== file),
+    ...(holds.some((hold) => hold.file === file) && { released: file }),
+  };
+}
+
+function afterBackup(state: Retention, backup: CompletedBackup): Retention {
+  const { file, startedAt, revision } = backup;
   const { last } = state;
   // A driver whose storage was rolled back reports a file that may have been deleted.
   const isNewer = last === null || (revision === null ? file > last.file : revision > last.revision);
@@ -89,32 +138,108 @@ function afterBackup(state: Retention, { file, startedAt, revision }: CompletedB
   const holds = state.holds.flatMap((hold) => {
     // An export fails if a shard is replaced under it, so one that began before a reset has the data.
     if (revision === null ? startedAt < hold.resetAt : revision < hold.revision) return [{ ...hold, file }];
-    const isSuperseded = revision !== null && hold.restoredIn !== null && revision >= hold.restoredIn;
-    return isSuperseded || hold.file === null ? [] : [hold];
+    return isSuperseded(hold, backup) || hold.file === null ? [] : [hold];
   });
   return {
+    ...state,
     revision: Math.max(state.revision, revision ?? 0) + 1,
     last: { file, revision: revision ?? last?.revision ?? 0 },
     holds,
+    losses: lossesAfter(state, backup),
   };
 }
 
+const isSuperseded = ({ restoredIn }: Pick<Hold, 'restoredIn'>, { revision }: CompletedBackup): boolean =>
+  revision !== null && restoredIn !== null && revision >= restoredIn;
+
+function lossesAfter({ holds, losses = [], released }: Retention, backup: CompletedBackup): LossHold[] {
+  const { file = '', namespaces = [] } = backup.loss?.file === released ? {} : (backup.loss ?? {});
+  // The restore after a reset may have ended while this backup was written.
+  const restoredIn = holds.findLast((hold) => hold.file === file)?.restoredIn ?? null;
+  const rest = namespaces.slice(NAMESPACES_MAX);
+  const sum = (field: 'keys' | 'lost') => rest.reduce((total, one) => total + one[field], 0);
+  const others =
+    rest.length === 0 ? [] : [{ namespace: OTHER_NAMESPACES, keys: sum('keys'), lost: sum('lost') }];
+  const found = [...namespaces.slice(0, NAMESPACES_MAX), ...others].map((lost) => ({
+    ...lost,
+    file,
+    noticedAt: backup.startedAt,
+    restoredIn,
+  }));
+  const keys = new Map(backup.keys);
+  const isMissing = (loss: LossHold) =>
+    loss.namespace !== OTHER_NAMESPACES && 2 * (keys.get(loss.namespace) ?? 0) < loss.keys;
+  // The predecessor lacks what was restored after it, so a flush since then needs the restored file too.
+  const restored = new Set(
+    holds.filter((hold) => isSuperseded(hold, backup)).flatMap((hold) => hold.file ?? []),
+  );
+  restored.delete(file);
+  const earlier = [...restored].flatMap((source) =>
+    found.filter(isMissing).map((loss) => ({ ...loss, file: source, restoredIn: null })),
+  );
+  const distinct = new Map(
+    [...losses, ...earlier, ...found].map((loss) => [`${loss.file} ${loss.namespace}`, loss]),
+  );
+  const all = [...distinct.values()].flatMap((loss) => {
+    if (!isSuperseded(loss, backup)) return [loss];
+    // The restore may have covered another shard, or the mistake may have been repeated.
+    return isMissing(loss) ? [{ ...loss, restoredIn: null }] : [];
+  });
+  const largestFirst = new Set(all.toSorted((a, b) => b.lost - a.lost).map((loss) => loss.file));
+  const files = [...largestFirst].slice(0, LOSS_FILES_MAX);
+  return all.filter((loss) => files.includes(loss.file));
+}
+
 function afterRestore(state: Retention, restore: CompletedRestore): Retention {
+  const { shards, namespaces, startedAt } = restore;
   // A reset during the restore may have lost what it had written.
   if (state.holds.some((hold) => hold.revision > restore.revision)) return state;
   // Any other file may be older, or another deployment's, so one mistyped name must not cost the only good copy.
-  const first = state.holds.findIndex(({ file }) => file !== null && isStartedAt(file, restore.startedAt));
-  if (first === -1) return state;
-  const revision = state.revision + 1;
-  const holds = state.holds.map((hold, index) => (index < first ? hold : { ...hold, restoredIn: revision }));
-  return { ...state, revision, holds };
+  const isSource = ({ file }: Pick<Hold, 'file'>) => file !== null && isStartedAt(file, startedAt);
+  const first = state.holds.findIndex(isSource);
+  const ended = state.holds.filter((hold, index) =>
+    shards ? isSource(hold) && shards.includes(hold.shard) : !namespaces && first !== -1 && index >= first,
+  );
+  const { losses = [] } = state;
+  const isRecovered = (loss: LossHold) =>
+    ended.some(({ file }) => file === loss.file) ||
+    (isSource(loss) && !shards && (namespaces?.includes(loss.namespace) ?? true));
+  if (ended.length === 0 && !losses.some(isRecovered)) return state;
+  const restoredIn = state.revision + 1;
+  const isRestoredAlone = shards !== undefined;
+  return {
+    ...state,
+    revision: restoredIn,
+    holds: state.holds.map((hold) =>
+      ended.includes(hold) ? { ...hold, restoredIn, isRestoredAlone } : hold,
+    ),
+    losses: losses.map((loss) => (isRecovered(loss) ? { ...loss, restoredIn } : loss)),
+  };
 }
 
 /** The files that retention must not delete. */
-export const heldFiles = ({ holds }: Retention): string[] => holds.flatMap(({ file }) => file ?? []);
+export const heldFiles = ({ holds, losses = [], manual = [] }: Retention): string[] => [
+  ...[...holds, ...losses].flatMap(({ file }) => file ?? []),
+  ...manual,
+];
 
 /** The resets whose data is still to be restored, oldest first. */
 export const awaitingRestore = ({ holds }: Retention): HeldBackup[] =>
   holds.flatMap(({ file, shard, resetAt, isKept, restoredIn }) =>
     file === null || restoredIn !== null ? [] : [{ file, shard, resetAt, isKept }],
   );
+
+/** The holds that need a decision. The loss that a shard reset has caused is listed only as that reset. */
+export function openHolds(state: Retention): HeldBackups {
+  const { revision, holds, losses = [], manual = [] } = state;
+  const held = awaitingRestore(state);
+  const outstanding = holds.filter(({ file, restoredIn }) => file !== null && restoredIn === null);
+  return {
+    revision,
+    held: held.map((reset, i) => ({ ...reset, slots: outstanding[i]?.slots })),
+    losses: losses.flatMap(({ restoredIn, ...loss }) =>
+      restoredIn === null && held.every(({ file }) => file !== loss.file) ? [loss] : [],
+    ),
+    manual,
+  };
+}

@@ -3,6 +3,7 @@
 // wherever hibernation or a restart has left it.
 import type { BackupStatus } from '../api/status.ts';
 import type { NewEvent } from '../events/event.ts';
+import { asPredecessor, type KeySample, keyCounts, lostKeys, NO_SAMPLE } from './key-sample.ts';
 import type { CompletedBackup } from './retention.ts';
 
 export interface Schedule {
@@ -11,8 +12,8 @@ export interface Schedule {
   /** When that interval was set. No backup is due earlier. */
   readonly since: number;
   readonly last: BackupStatus['last'];
-  /** The `revision` of that backup's run. It names the file, because earlier releases replace `last` alone. */
-  readonly lastRun?: Pick<BackupRun, 'file' | 'revision'> | undefined;
+  /** What else is known of that backup's run. It names the file, because earlier releases replace `last` alone. */
+  readonly lastRun?: (Pick<BackupRun, 'file' | 'revision' | 'sample'> & { readonly loss?: Loss }) | undefined;
   readonly run: BackupRun | null;
   /** Old backups are still to be deleted. */
   readonly mustPrune: boolean;
@@ -35,10 +36,14 @@ export interface BackupRun {
   /** The export cursor; null once the whole export has been read. */
   readonly cursor: string | null;
   readonly pairs: number;
+  /** Absent if an earlier release began the backup. */
+  readonly sample?: KeySample | undefined;
   /** Compressed bytes: all so far, and those that the destination has. */
   readonly bytes: number;
   readonly writtenBytes: number;
 }
+
+type Loss = NonNullable<CompletedBackup['loss']>;
 
 interface Failure {
   readonly since: number;
@@ -142,15 +147,18 @@ export const afterProgress = (schedule: Schedule, run: BackupRun): ScheduleUpdat
 
 export function afterCompletion(
   schedule: Schedule,
-  { file, startedAt, revision, bytes, pairs: entries }: BackupRun,
+  { file, startedAt, revision, bytes, pairs: entries, sample }: BackupRun,
   nowMs: number,
 ): ScheduleUpdate {
   const last = { file, startedAt, completedAt: nowMs, bytes, pairs: entries };
+  const { lastRun } = schedule;
+  const namespaces = sample ? lostKeys(sample, lastRun?.sample ?? NO_SAMPLE) : [];
+  const loss = lastRun && namespaces.length > 0 && { loss: { file: lastRun.file, namespaces } };
   return {
     schedule: {
       ...schedule,
       last,
-      lastRun: { file, revision },
+      lastRun: { file, revision, sample: sample && asPredecessor(sample), ...loss },
       run: null,
       mustPrune: true,
       failure: null,
@@ -171,8 +179,9 @@ export function afterCompletion(
 /** What the Directory must know about the newest backup before older ones are deleted. */
 export function reportOf({ last, lastRun }: Schedule): CompletedBackup | null {
   if (last === null) return null;
-  const revision = lastRun?.file === last.file ? (lastRun.revision ?? null) : null;
-  return { type: 'completed', file: last.file, startedAt: last.startedAt, revision };
+  const { revision = null, sample, loss } = lastRun?.file === last.file ? lastRun : {};
+  const { file, startedAt } = last;
+  return { type: 'completed', file, startedAt, revision, keys: sample && keyCounts(sample), loss };
 }
 
 export const afterPrune = (schedule: Schedule): ScheduleUpdate => ({

@@ -30,3 +30,24 @@ export function targetSlotMap(shards: readonly string[] | number): number[] {
   );
   return Array.from({ length: SLOT_COUNT }, (_, slot) => ring.locate(mix32(slot)));
 }
+
+/** The first and the last slot of each range. */
+export type SlotRanges = readonly (readonly number[])[];
+
+/** `owners`: the shard of each slot. */
+export function slotRangesOf(owners: readonly number[], shard: number): SlotRanges {
+  const ranges: number[][] = [];
+  for (const [slot, owner] of owners.entries()) {
+    if (owner !== shard) continue;
+    const first = owners[slot - 1] === shard ? ranges.pop()?.[0] : undefined;
+    ranges.push([first ?? slot, slot]);
+  }
+  return ranges;
+}
+
+export const slotsIn = (ranges: SlotRanges): number[] =>
+  ranges.flatMap(([first = 0, last = 0]) => Array.from({ length: last - first + 1 }, (_, i) => first + i));
+
+/** Unknown ranges may overlap any. */
+export const mayOverlap = (a: SlotRanges | undefined, b: SlotRanges | undefined): boolean =>
+  !a || !b || a.some(([first = 0, last = 0]) => b.some(([from = 0, to = 0]) => first <= to && from <= last));

@@ -1,8 +1,9 @@
 // The status checks for backups: they report an unfinished or outstanding restore, and a scheduled backup that fails,
-// is overdue or has no destination.
+// is overdue, has no destination or has lost most of a namespace.
 
 import { RESTORE_UNFINISHED } from '../backup/restore-marker.ts';
-import { plain } from '../text/plain-text.ts';
+import { OTHER_NAMESPACES } from '../backup/retention.ts';
+import { listed, plain } from '../text/plain-text.ts';
 import { backupFailed, backupOverdue, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
@@ -29,7 +30,8 @@ export function checkRestore({ restore }: StatusInputs, commands: Commands): Pro
  * is exempt from retention until it is restored or released.
  */
 export function checkHeldBackups({ heldBackups = [] }: StatusInputs, commands: Commands): Problem[] {
-  return [...new Set(heldBackups.map(({ file }) => file))].map((file) => {
+  const files = [...new Set(heldBackups.map(({ file }) => file))];
+  return files.map((file) => {
     const resets = heldBackups.filter((held) => held.file === file);
     const shards = [...new Set(resets.map(({ shard }) => shard))];
     const reset =
@@ -44,8 +46,30 @@ export function checkHeldBackups({ heldBackups = [] }: StatusInputs, commands: C
       since: Math.min(...resets.map(({ resetAt }) => resetAt)),
       what: `${cause}. The last backup from before that is ${plain(file)}`,
       todo:
-        'Restore that file with `roundel restore FILE --replace`, which discards all later writes. It is exempt from ' +
-        `retention until then. To keep the data as it is instead: ${commands.delete('backups', 'held', file)}`,
+        `${file === files.at(-1) ? 'Run' : 'After the later files, run'} ` +
+        `\`roundel restore FILE ${shards.map((shard) => `--shard ${shard}`).join(' ')}\` with that file, which keeps ` +
+        `all later writes. It is exempt from retention until then. To keep the data as it is instead: ${commands.delete('backups', 'held', file)}`,
+      event: null,
+    };
+  });
+}
+
+/** Returns one problem for each backup that is held because its successor has lost most of a namespace. */
+export function checkBackupLosses({ backupLosses = [] }: StatusInputs, commands: Commands): Problem[] {
+  return [...new Set(backupLosses.map(({ file }) => file))].map((file) => {
+    const losses = backupLosses.filter((loss) => loss.file === file);
+    const lost = losses.map(({ namespace, keys, lost }) => `${namespace} (about ${lost} of ${keys})`);
+    const flags = losses
+      .map(({ namespace }) => `--namespace ${namespace === OTHER_NAMESPACES ? 'NAME' : namespace}`)
+      .join(' ');
+    return {
+      severity: 'warning',
+      subject: 'backup',
+      since: losses[0]?.noticedAt ?? null,
+      what: `A backup has lost most permanent keys of ${listed(lost)}. The last one with them is ${plain(file)}`,
+      todo:
+        `Bring them back with \`roundel restore FILE ${flags}\`. That file is exempt from retention until then. ` +
+        `If they were deleted on purpose: ${commands.delete('backups', 'held', file)}`,
       event: null,
     };
   });

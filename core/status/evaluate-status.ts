@@ -7,7 +7,7 @@ import { MISSING_BINDINGS_ADVICE } from '../directory/missing-bindings.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import { sentence } from '../text/sentences.ts';
 import { checkAlerts } from './check-alerts.ts';
-import { checkBackup, checkHeldBackups, checkRestore } from './check-backup.ts';
+import { checkBackup, checkBackupLosses, checkHeldBackups, checkRestore } from './check-backup.ts';
 import { checkConfig } from './check-config.ts';
 import { checkDiscovery } from './check-discovery.ts';
 import { checkEvictions, checkHost, checkOverload } from './check-incidents.ts';
@@ -47,6 +47,7 @@ export function evaluateStatus(collected: StatusInputs, control: string): Status
     ...checkPurges(inputs, commands),
     ...checkRestore(inputs, commands),
     ...checkHeldBackups(inputs, commands),
+    ...checkBackupLosses(inputs, commands),
     ...checkBackup(inputs),
     ...checkOverload(inputs, commands),
     ...trafficProblems,

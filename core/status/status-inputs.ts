@@ -1,7 +1,7 @@
 // The inputs of the status checks (evaluate-status.ts): the replies of the Durable Objects. A reply of type `silent`
 // means that the object did not respond, and says why.
 
-import type { HeldBackup } from '../api/backup.ts';
+import type { HeldBackup, HeldBackups } from '../api/backup.ts';
 import type { VersionSummary } from '../api/config.ts';
 import type { ShardJobStatus } from '../api/shard-job.ts';
 import type { BackendHealth, BackupStatus, Shard, ShardReplica, StatusProblem } from '../api/status.ts';
@@ -98,6 +98,7 @@ export interface StatusInputs {
   readonly backup?: StatusReply<BackupStatus> | undefined;
   /** The shard resets whose data is still to be restored. */
   readonly heldBackups?: readonly HeldBackup[] | undefined;
+  readonly backupLosses?: HeldBackups['losses'] | undefined;
 }
 
 export type Problem = Omit<StatusProblem, 'sinceTime'>;

@@ -4,6 +4,7 @@
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
 import { REPLACED } from '../../core/backup/export-parts.ts';
+import { NO_SAMPLE, withLines } from '../../core/backup/key-sample.ts';
 import { heldFiles } from '../../core/backup/retention.ts';
 import {
   afterCompletion,
@@ -81,6 +82,10 @@ export class BackupDriver {
     // The storage may have been lost, and the alarm with it.
     if (schedule.everyMs === null) await this.remind();
     return statusOf(schedule, this.#context({ everyHours, version }));
+  }
+
+  async has(file: string): Promise<boolean> {
+    return (await this.#destination?.list(file))?.includes(file) ?? false;
   }
 
   async alarm(): Promise<void> {
@@ -164,6 +169,7 @@ export class BackupDriver {
           file,
           startedAt,
           revision: setup.revision,
+          sample: NO_SAMPLE,
           destination: destination.kind,
           upload: await destination.begin(file),
         };
@@ -178,9 +184,12 @@ export class BackupDriver {
         if (part.type === 'failed')
           return afterFailure(schedule, this.#context(setup), part.detail, part.isFinal);
         const { cursor, pairs } = part;
+        const { run } = step;
+        const predecessor = schedule.lastRun?.sample ?? NO_SAMPLE;
+        const sample = run.sample && withLines(run.sample, predecessor, new TextDecoder().decode(part.bytes));
         const bytes = await gzip(part.bytes);
         return {
-          ...afterProgress(schedule, { ...step.run, cursor, pairs, bytes: step.run.bytes + bytes.length }),
+          ...afterProgress(schedule, { ...run, cursor, pairs, sample, bytes: run.bytes + bytes.length }),
           bytes,
         };
       }

@@ -1,4 +1,4 @@
-// The Directory's record of which backups must not be pruned, because a shard was reset and may have to be restored
+// The Directory's record of which backups must not be pruned, because lost data may have to be restored
 // from them (core/backup/retention.ts). It is part of `meta`, so the Directory's witnesses back it up.
 import {
   afterRequest,
@@ -7,6 +7,7 @@ import {
   type Retention,
   type RetentionRequest,
 } from '../../core/backup/retention.ts';
+import { slotRangesOf } from '../../core/sharding/slot-map.ts';
 import type { MetaStore } from './meta-store.ts';
 
 export class RetentionStore {
@@ -17,8 +18,9 @@ export class RetentionStore {
   }
 
   /** Call within the transaction that replaces the shard's group. */
-  recordReset(shard: number, isKept: boolean): void {
-    this.#meta.write('retention', afterReset(this.#read(), { shard, isKept, resetAt: Date.now() }));
+  recordReset(shard: number, isKept: boolean, owners: readonly number[]): void {
+    const reset = { shard, isKept, resetAt: Date.now(), slots: slotRangesOf(owners, shard) };
+    this.#meta.write('retention', afterReset(this.#read(), reset));
   }
 
   apply(request: RetentionRequest): { retention: Retention; isChanged: boolean } {

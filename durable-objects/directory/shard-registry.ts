@@ -124,7 +124,8 @@ export class ShardRegistry {
     if (state === null) return false;
     this.#saveState(state);
     if (request.type === 'publish' && state.job?.kind === 'rebirth') {
-      for (const { shard } of state.job.pairs?.targets ?? []) this.retention.recordReset(shard, true);
+      for (const { shard } of state.job.pairs?.targets ?? [])
+        this.retention.recordReset(shard, true, state.map.slots);
     }
     return true;
   }
@@ -238,7 +239,8 @@ export class ShardRegistry {
     if (before.groupId !== groupId) return { type: 'other-group', groupId: before.groupId };
     this.#saveState(resetShard(this.state(), before, leastGeneration, this.#context()));
     // Only a restore sets a generation, and it resets shards that have no keys.
-    if (mayHold(before, 'pairs') && leastGeneration === 0) this.retention.recordReset(shard, false);
+    if (mayHold(before, 'pairs') && leastGeneration === 0)
+      this.retention.recordReset(shard, false, map.slots);
     const { epoch, groups } = this.map();
     return { type: 'reborn', epoch, before, after: groups[shard] as ShardGroup };
   }

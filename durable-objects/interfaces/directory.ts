@@ -221,6 +221,8 @@ export interface DirectoryRpc {
   reportCrowded(groupId: string): Promise<void>;
   /** Reads or changes which backups are held. All but a read wait for a witness. Earlier releases lack this call. */
   retention(request: RetentionRequest): Promise<RetentionView>;
+  /** The same for `hold` and partial restores, which `retention` of 0.3.0 would misread. That release lacks this call. */
+  changeHolds(request: RetentionRequest): Promise<RetentionView>;
   /** Revokes a browser session. `until` is when it would have expired, in epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;

@@ -264,6 +264,7 @@ export class Purges {
         tags: tags.length + responseTags.length,
         prefixes: prefixes.length,
         namespaces: namespaces.length,
+        ...(namespaces.length > 0 && { namespaceNames: namespaces.join(', ') }),
         soft,
         shards,
         tookMs: doneAt - createdAt,

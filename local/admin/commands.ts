@@ -35,6 +35,10 @@ function versionIn(text: string): number {
   throw new Failure('usage', `Invalid version ${JSON.stringify(text)}: it must be a positive integer`);
 }
 const collect = (text: string, before: readonly string[] = []): string[] => [...before, text];
+function collectShards(text: string, before: readonly number[] = []): number[] {
+  if (!/^\d{1,3}$/.test(text)) throw new InvalidArgumentError('It must be the number of a shard.');
+  return [...before, Number(text)];
+}
 
 command(
   program,
@@ -105,10 +109,16 @@ command<{ keep?: true; loseData?: true; force?: true }>(
 
 const backups = program
   .command('backups')
-  .description('Lists or releases the backups held after a shard reset.');
+  .description('Lists, holds or releases the backups that retention must not delete.');
 const heldBackups = () => import('./held-backups.ts');
-command(backups, 'held', 'Lists the backups that await a restore.', async (api, output) =>
+command(backups, 'held', 'Lists the held backups.', async (api, output) =>
   (await heldBackups()).showHeld(api, output),
+);
+command(
+  backups,
+  'hold <file>',
+  'Keeps a scheduled backup until it is released.',
+  async (api, output, _, [file = '']) => (await heldBackups()).hold(api, output, file),
 );
 command(
   backups,
@@ -411,6 +421,11 @@ command<RestoreFlags>(
         '--namespace <name>',
         'restore only the missing keys of this namespace, and no configuration (repeatable)',
         collect,
+      )
+      .option(
+        '--shard <n>',
+        'restore only the missing keys of this lost shard, and no configuration (repeatable)',
+        collectShards,
       )
       .option('--fence <token>', 'the highest fencing token that is known to have been issued', fencingToken)
       .option('--no-config', 'keep the configuration in use')

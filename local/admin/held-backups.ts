@@ -1,41 +1,45 @@
-// `roundel backups`: lists and releases held backups. When a shard is reset, the last backup may be the only copy of
-// its data, so it is held (exempt from pruning) until it is restored or released.
+// `roundel backups`: lists, holds and releases backups. After a loss, the last backup may be the only copy of the data, so
+// it is held (exempt from pruning) until it is restored or released.
 import { basename } from 'node:path';
-import type { HeldBackup } from '../../core/api/backup.ts';
+import type { HeldBackups } from '../../core/api/backup.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { type Output, show } from './inspect.ts';
 
 export async function showHeld(api: ApiClient, output: Output): Promise<void> {
-  show(output, await api.heldBackups(), ({ held }) => heldText(held) || 'No backup awaits a restore\n');
+  show(output, await api.heldBackups(), (all) => heldText(all) || 'No backup awaits a restore\n');
+}
+
+export async function hold(api: ApiClient, output: Output, path: string): Promise<void> {
+  show(output, await api.holdBackup(basename(path)), heldText);
 }
 
 export async function release(api: ApiClient, output: Output, path: string): Promise<void> {
   const file = basename(path);
   const done = `Released ${plain(file)}; retention can delete it after the next backup\n`;
-  show(output, await api.releaseBackup(file), ({ held }) => done + heldText(held));
+  show(output, await api.releaseBackup(file), (all) => done + heldText(all));
 }
 
-/**
- * Runs `restore` and then ends the holds that it has made needless. It must restore the whole file: after one
- * namespace, the held backup is still the only copy of the others. `startedAt` is from the file's header.
- */
-export async function restoreAndReleaseHolds<Result>(
-  api: ApiClient,
-  startedAt: number,
-  restore: () => Promise<Result>,
-): Promise<Result> {
-  const before = await withRetriesAndTimeout(() => api.heldBackups(), noop).catch((error: unknown) => {
-    // Earlier releases hold no backups.
+/** Null if the edge is of a release that holds no backups. */
+export const heldBackupsOf = (api: ApiClient): Promise<HeldBackups | null> =>
+  withRetriesAndTimeout(() => api.heldBackups(), noop).catch((error: unknown) => {
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
   });
+
+/** Runs `restore` and then ends the holds that it has made needless. `startedAt` is from the file's header. */
+export async function restoreAndReleaseHolds<Result>(
+  api: ApiClient,
+  { startedAt, ...part }: { readonly startedAt: number } & Parameters<ApiClient['reportRestored']>[2],
+  restore: () => Promise<Result>,
+): Promise<Result> {
+  const before = await heldBackupsOf(api);
   const result = await restore();
-  if (before === null || before.held.length === 0) return result;
+  if (before === null || heldText({ ...before, manual: [] }) === '') return result;
   try {
-    const { held } = await withRetriesAndTimeout(() => api.reportRestored(before.revision, startedAt), noop);
-    process.stderr.write(heldText(held));
+    const report = () => api.reportRestored(before.revision, startedAt, part);
+    process.stderr.write(heldText(await withRetriesAndTimeout(report, noop)));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     process.stderr.write(`The data is restored, but its backup is still held: ${plain(error.message)}\n`);
@@ -45,10 +49,18 @@ export async function restoreAndReleaseHolds<Result>(
 
 const noop = (): void => {};
 
-const heldText = (held: readonly HeldBackup[]): string =>
-  held
-    .map(
+/** An edge of 0.3.0 sends only `held`. */
+const heldText = ({ held, losses = [], manual = [] }: HeldBackups): string =>
+  [
+    ...held.map(
       ({ file, shard, resetAt }) =>
-        `${plain(file)} is held: shard ${shard} was reset at ${new Date(resetAt).toISOString()}\n`,
-    )
+        `${file} is held: shard ${shard} was reset at ${new Date(resetAt).toISOString()}`,
+    ),
+    ...losses.map(
+      ({ file, namespace, keys, lost }) =>
+        `${file} is held: the next backup lacks about ${lost} of ${keys} permanent keys of ${namespace}`,
+    ),
+    ...manual.map((file) => `${file} is held by hand`),
+  ]
+    .map((line) => `${plain(line)}\n`)
     .join('');

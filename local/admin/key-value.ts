@@ -6,6 +6,7 @@ import { plain, visible } from '../../core/text/plain-text.ts';
 import { valueText } from '../../core/value-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
+import { isTransient } from '../backup/with-retries.ts';
 import { causeOf } from '../support/named-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { eventsIn } from './event-stream.ts';
@@ -123,8 +124,8 @@ export async function listKeys(
   );
 }
 
-/** Lists all namespaces or, with `groupsOf`, the key groups of one namespace. */
-export async function listNames(api: ApiClient, output: Output, groupsOf: string | null): Promise<void> {
+/** All namespaces or, with `groupsOf`, the key groups of one namespace. */
+export async function allNames(api: ApiClient, groupsOf: string | null): Promise<string[]> {
   const names: string[] = [];
   let cursor: string | null = null;
   do {
@@ -135,22 +136,38 @@ export async function listNames(api: ApiClient, output: Output, groupsOf: string
     names.push(...('groups' in page ? page.groups : page.namespaces));
     ({ cursor } = page);
   } while (cursor !== null);
+  return names;
+}
+
+export async function listNames(api: ApiClient, output: Output, groupsOf: string | null): Promise<void> {
+  const names = await allNames(api, groupsOf);
   const listed = { [groupsOf === null ? 'namespaces' : 'groups']: names };
   output.write(output.json ? `${JSON.stringify(listed)}\n` : names.map((name) => `${name}\n`).join(''));
 }
 
-/** Prints a line for each change. A connection that ends is reopened from the last event; if that fails, it throws. */
+/** Prints a line for each change. A connection that ends is reopened from the last event, for as long as it takes. */
 export async function watchKeys(
   api: ApiClient,
   output: Output,
   namespace: string,
   prefix: string,
 ): Promise<never> {
-  for (let lastId = ''; ; ) {
+  let state: 'new' | 'open' | 'lost' = 'new';
+  for (let lastId = ''; ; await sleep(RECONNECT_MS)) {
     const headers: Record<string, string> = lastId === '' ? {} : { 'last-event-id': lastId };
     // Replaces the default signal, which is a timeout.
     const { signal } = new AbortController();
-    const response = await api.request(kvPath(namespace), { query: { watch: 1, prefix }, headers, signal });
+    let response: Response;
+    try {
+      response = await api.request(kvPath(namespace), { query: { watch: 1, prefix }, headers, signal });
+    } catch (error) {
+      // At first, the address is more likely wrong than the edge restarting.
+      if (state === 'new' || !(error instanceof ApiError && isTransient(error))) throw error;
+      if (state === 'open') process.stderr.write(`Reconnecting: ${plain(error.message)}\n`);
+      state = 'lost';
+      continue;
+    }
+    state = 'open';
     try {
       for await (const { type, data, id } of eventsIn(response)) {
         if (type !== null)
@@ -160,7 +177,6 @@ export async function watchKeys(
     } catch {
       // An aborted connection is reopened too.
     }
-    await sleep(RECONNECT_MS);
   }
 }
 

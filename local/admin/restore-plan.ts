@@ -1,6 +1,7 @@
 // What the steps of `roundel restore` share: the `Plan` (the verified export file and what is known about the target
 // deployment), the check that the data fits into the shards, and the error messages.
 import type { RestoreTarget } from '../../core/api/backup.ts';
+import type { EntryAddress } from '../../core/backup/export-lines.ts';
 import { overflowOf } from '../../core/backup/restore-capacity.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
@@ -18,6 +19,8 @@ export interface Plan {
   readonly file: string;
   readonly path: string;
   readonly verified: VerifiedExport;
+  /** Whether the key is in the chosen namespaces or shards. */
+  readonly isSelected: (key: EntryAddress) => boolean;
   readonly survey: Survey;
   /** Null if the edge runs version 0.2.0 or earlier. */
   readonly target: RestoreTarget | null;

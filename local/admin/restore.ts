@@ -1,10 +1,11 @@
 // `roundel restore`: loads an export or backup file into a deployment. It makes every check before the first write,
-// hands over to restore-whole.ts or restore-namespaces.ts, and reports what was restored.
+// hands over to restore-whole.ts or restore-part.ts, and reports what was restored.
 
 import { resolve } from 'node:path';
+import { slotOfKey } from '../../core/sharding/slot-map.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { verifyExport } from '../backup/read-export.ts';
+import { entryKeyOf, verifyExport } from '../backup/read-export.ts';
 import { surveyExport } from '../backup/survey-export.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { keepHeapSmall } from '../support/keep-heap-small.ts';
@@ -15,7 +16,8 @@ import { Failure } from './failure.ts';
 import { restoreAndReleaseHolds } from './held-backups.ts';
 import { type Output, show } from './inspect.ts';
 import { keyCountText, Progress } from './progress.ts';
-import { checkNamespaces, restoreNamespaces } from './restore-namespaces.ts';
+import { countExisting } from './restore-counts.ts';
+import { checkNamespaces, checkTarget, restorePart, slotsOfShards } from './restore-part.ts';
 import { type Plan, refusal } from './restore-plan.ts';
 import { checkWhole, hasKeys, restoreWhole } from './restore-whole.ts';
 
@@ -24,6 +26,7 @@ export interface RestoreFlags {
   readonly dryRun?: boolean;
   readonly replace?: boolean;
   readonly namespace?: readonly string[];
+  readonly shard?: readonly number[];
   readonly fence?: number;
 }
 
@@ -34,57 +37,76 @@ export async function restoreFrom(
   flags: RestoreFlags,
 ): Promise<void> {
   const namespaces = flags.namespace && [...new Set(flags.namespace)];
+  const shards = flags.shard && [...new Set(flags.shard)];
   if (namespaces && flags.fence !== undefined)
     throw new Failure(
       'usage',
       'Cannot use --fence with --namespace: only a whole restore raises fencing tokens',
     );
+  if (shards && (namespaces || flags.replace || flags.fence !== undefined))
+    throw new Failure('usage', 'Cannot use --shard with --namespace, --replace or --fence');
+  const isWhole = !namespaces && !shards;
   keepHeapSmall();
   // A wrong address or token should not wait for the verification of a large file.
   const current = await api.config();
-  const plan: Plan = {
+  const path = resolve(callersFolder(), file);
+  const read = <T>(reading: Promise<T>) =>
+    reading.catch((error: unknown) => {
+      throw error instanceof UnreadableFile ? refusal(file, error.message) : error;
+    });
+  const known = {
     api,
     output,
     file,
-    replace: flags.replace ?? false,
-    ...(await readFile(file, namespaces)),
+    path,
+    verified: await read(verifyExport(path)),
     target: await targetOf(api),
   };
+  const slots = shards && (await slotsOfShards(known, shards));
+  const isSelected: Plan['isSelected'] = (key) =>
+    slots?.has(slotOfKey(entryKeyOf(key))) ?? namespaces?.includes(key.namespace) ?? true;
+  const survey = await read(surveyExport(path, known.verified, isSelected));
+  const plan: Plan = { ...known, isSelected, survey, replace: flags.replace ?? false };
   const { header, end, pairs } = plan.verified;
-  const config = flags.config && !namespaces ? header.config : null;
+  const config = flags.config && isWhole ? header.config : null;
   if (namespaces) await checkNamespaces(plan, namespaces);
-  const configChanges = namespaces ? [] : await checkWhole(plan, current, config);
+  if (shards && plan.target) await checkTarget(plan, plan.target);
+  const configChanges = isWhole ? await checkWhole(plan, current, config) : [];
   const exportedAt = new Date(end.endedAt).toISOString();
-  const report = { file, exportedAt, configChanges, ...(namespaces && { namespaces }) };
-  const scope = namespaces ? ` of ${namespaces.join(', ')}` : '';
+  const part = { ...(namespaces && { namespaces }), ...(shards && { shards }) };
+  const report = { file, exportedAt, configChanges, ...part };
+  const scope = isWhole ? '' : ` of ${(namespaces ?? shards?.map((shard) => `shard ${shard}`))?.join(', ')}`;
   const endsBackups = config !== null && 'backup' in (current.config as object) && !('backup' in config);
   const warnOfBackups = () => output.warn('backup', "the file's configuration turns scheduled backups off");
 
   if (flags.dryRun) {
-    const { live, expired, slotBytes } = plan.survey;
+    const { live, expired, slotBytes } = survey;
     if (endsBackups) warnOfBackups();
-    if (!namespaces && !plan.replace && (await hasKeys(plan)))
+    if (isWhole && !plan.replace && (await hasKeys(plan)))
       output.warn('', 'the deployment has keys, so a new restore needs --replace or --namespace');
     const bytes = slotBytes.reduce((sum, ofSlot) => sum + ofSlot, 0);
-    const except = namespaces && !plan.replace ? ', except those that exist' : '';
+    const counts = isWhole && !plan.replace ? {} : await countExisting(plan, namespaces);
+    const { kept, discarded, overwritten = 0 } = counts;
+    const except = !isWhole && !plan.replace && kept === undefined ? ', except those that exist' : '';
     const lines = [
       `${plain(file)} is intact: ${keyCountText(pairs)}, exported at ${exportedAt}\n`,
       namespaces && plan.replace ? `Would first delete all keys${scope}\n` : '',
-      `Would restore ${keyCountText(live)}${scope}${except}\n`,
+      discarded === undefined
+        ? ''
+        : `Would discard ${keyCountText(discarded)} that the file lacks, and overwrite ${keyCountText(overwritten)}\n`,
+      `Would restore ${keyCountText(live - (kept ?? 0))}${scope}${except}\n`,
+      kept ? `Would skip ${keyCountText(kept)}: existing\n` : '',
       skipped(expired, 'expired'),
       configChanges.length > 0 ? `Would change the configuration:\n${diffText(configChanges)}` : '',
     ];
-    show(output, { ...report, pairs, live, expired, bytes }, () => lines.join(''));
+    show(output, { ...report, pairs, live, expired, bytes, ...counts }, () => lines.join(''));
     return;
   }
 
   const fence = Math.max(end.fence, flags.fence ?? 0);
-  const done = namespaces
-    ? await restoreNamespaces(plan, namespaces)
-    : {
-        ...(await restoreAndReleaseHolds(api, header.startedAt, () => restoreWhole(plan, config, fence))),
-        kept: 0,
-      };
+  const done = await restoreAndReleaseHolds(api, { startedAt: header.startedAt, ...part }, async () =>
+    isWhole ? { ...(await restoreWhole(plan, config, fence)), kept: 0 } : restorePart(plan, namespaces),
+  );
   if (endsBackups) warnOfBackups();
   const configured = done.configVersion === null ? '' : `; configuration ${done.configVersion} is in use`;
   const lines = [
@@ -99,16 +121,6 @@ export async function restoreFrom(
 
 const skipped = (count: number, why: string): string =>
   count === 0 ? '' : `Skipped ${keyCountText(count)}: ${why}\n`;
-
-async function readFile(file: string, namespaces: readonly string[] | undefined) {
-  const path = resolve(callersFolder(), file);
-  try {
-    const verified = await verifyExport(path);
-    return { path, verified, survey: await surveyExport(path, verified, namespaces) };
-  } catch (error) {
-    throw error instanceof UnreadableFile ? refusal(file, error.message) : error;
-  }
-}
 
 async function targetOf(api: ApiClient): Promise<Plan['target']> {
   try {

@@ -131,10 +131,10 @@ interface Values {
 
 const partsOf = (source: ExportSource) => (typeof source === 'string' ? partsOfFile(source) : source());
 
-const entryKeyOf = ({ namespace, group, key }: EntryAddress): string =>
+export const entryKeyOf = ({ namespace, group, key }: EntryAddress): string =>
   kvEntryKey(kvScope(namespace, group), key);
 
-const goneOf = ({ namespace, group, key }: EntryFields): DeletedEntry => ({
+export const goneOf = ({ namespace, group, key }: EntryFields): DeletedEntry => ({
   namespace,
   ...(group !== undefined && { group }),
   key,

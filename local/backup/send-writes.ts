@@ -14,10 +14,14 @@ interface Batch {
   bytes: number;
 }
 
-/** `send` gets a body and the number of its writes. After a failure, it waits for the other batches and throws. */
+/**
+ * `send` gets a body and the number of its writes. With `isByNamespace`, these are all in the namespace that it gets too.
+ * After a failure, it waits for the other batches and throws.
+ */
 export async function sendWrites(
   writes: AsyncIterable<readonly ExportedWrite[]> | Iterable<readonly ExportedWrite[]>,
-  send: (body: Uint8Array<ArrayBuffer>, writes: number) => Promise<unknown>,
+  send: (body: Uint8Array<ArrayBuffer>, writes: number, namespace: string) => Promise<unknown>,
+  isByNamespace = false,
 ): Promise<void> {
   const sent: { readonly keys: Set<string>; readonly isLarge: boolean; readonly done: Promise<unknown> }[] =
     [];
@@ -27,7 +31,7 @@ export async function sendWrites(
       sent.length >= BATCHES_AT_ONCE ||
       sent.some((other) => isLarge || other.isLarge || [...keys].some((key) => other.keys.has(key)));
     while (mustWait()) await sent.shift()?.done;
-    const done = send(packWrites(writes), writes.length);
+    const done = send(packWrites(writes), writes.length, writes[0]?.namespace ?? '');
     // Avoids an unhandled rejection until the batch is awaited.
     done.catch(() => {});
     sent.push({ keys, isLarge, done });
@@ -38,7 +42,11 @@ export async function sendWrites(
       for (const write of some) {
         const key = `${write.namespace}\0${write.group ?? ''}\0${write.key}`;
         const bytes = key.length + ('gone' in write ? 0 : sizeOf(write));
-        if (batch.writes.length === WRITES_MAX || (batch.bytes > 0 && batch.bytes + bytes > BYTES_MAX)) {
+        const isApart = isByNamespace && write.namespace !== batch.writes[0]?.namespace;
+        if (
+          batch.writes.length === WRITES_MAX ||
+          (batch.bytes > 0 && (isApart || batch.bytes + bytes > BYTES_MAX))
+        ) {
           await start(batch);
           batch = emptyBatch();
         }

@@ -1,10 +1,11 @@
 // A pass over a verified export file that counts the keys and bytes that a restore would write, for `--dry-run`, the
 // capacity check and the progress display.
+import type { EntryAddress } from '../../core/backup/export-lines.ts';
 import { SlotBytes } from '../../core/backup/restore-capacity.ts';
 import { exportedWrites, type VerifiedExport } from './read-export.ts';
 
 export interface Survey {
-  /** This and the next two fields count only the selected namespaces. */
+  /** This and the next two fields count only the selected keys. */
   readonly live: number;
   readonly expired: number;
   readonly slotBytes: readonly number[];
@@ -14,27 +15,26 @@ export interface Survey {
   readonly liveNamespaces: ReadonlySet<string>;
 }
 
-/** Without `selected`, of all namespaces. Throws an UnreadableFile. */
+/** Throws an UnreadableFile. */
 export async function surveyExport(
   path: string,
   verified: VerifiedExport,
-  selected?: readonly string[],
+  isSelected: (key: EntryAddress) => boolean = () => true,
 ): Promise<Survey> {
   const namespaces = new Set<string>();
   const liveNamespaces = new Set<string>();
   const slots = new SlotBytes();
   const counts = { live: 0, expired: 0 };
-  const isSelected = (namespace: string) => selected?.includes(namespace) ?? true;
-  const parts = exportedWrites(path, verified, Date.now, ({ namespace }) => {
-    namespaces.add(namespace);
-    if (isSelected(namespace)) counts.expired += 1;
+  const parts = exportedWrites(path, verified, Date.now, (key) => {
+    namespaces.add(key.namespace);
+    if (isSelected(key)) counts.expired += 1;
   });
   for await (const writes of parts) {
     for (const write of writes) {
       if ('gone' in write) continue;
       namespaces.add(write.namespace);
       liveNamespaces.add(write.namespace);
-      if (!isSelected(write.namespace)) continue;
+      if (!isSelected(write)) continue;
       counts.live += 1;
       slots.add(write);
     }

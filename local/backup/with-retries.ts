@@ -35,7 +35,7 @@ export const withRetriesAndTimeout = <T>(
 ): Promise<T> => withRetries(() => call({ signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }), onRetry);
 
 /** Only an operator can repair a full shard, a full disk or a lost majority. */
-function isTransient({ status, code, message }: ApiError): boolean {
+export function isTransient({ status, code, message }: ApiError): boolean {
   if (code === 'full' || code === 'disk-full' || message.includes('(majority-lost)')) return false;
   return status === 0 || status === 408 || status === 429 || status >= 500;
 }

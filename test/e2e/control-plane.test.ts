@@ -916,6 +916,7 @@ describe('openapi.json', () => {
         'PUT /v1/restores/{id}',
         ...['pairs', 'finish'].map((step) => `POST /v1/restores/{id}/${step}`),
         'GET /v1/backups/held',
+        'PUT /v1/backups/held/{file}',
         'DELETE /v1/backups/held/{file}',
         'POST /v1/backups/restored',
         'GET /v1/events',

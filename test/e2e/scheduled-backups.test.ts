@@ -248,8 +248,11 @@ it('to R2: a backup of several pieces restores, and older ones are deleted', asy
 
   const foreign = file.replace('.jsonl', '.copy.jsonl');
   await bucket.put(foreign, 'x');
+  await api.holdBackup(file);
   await api.purge({ namespaces: ['shop'] });
   await api.patchConfig({ backup: { everyHours: OFTEN } });
+  await waitUntil(async () => (await api.heldBackups()).losses.some((loss) => loss.file === file), SLOW_POLL);
+  await api.releaseBackup(file);
   await waitUntil(async () => (await bucket.head(file)) === null, SLOW_POLL);
   const { objects } = await bucket.list();
   expect(objects.filter(({ key }) => !BACKUP_FILE.test(key)).map(({ key }) => key)).toEqual([foreign]);

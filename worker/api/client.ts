@@ -285,6 +285,13 @@ export class ApiClient<R extends Reply = Response> {
       body,
       ...options,
     });
+  /** A dry run of `restoreNamespace`. */
+  readonly countRestored = (namespace: string, body: FetchInit['body']) =>
+    this.json<NamespaceRestored>(`/v1/namespaces/${segment(namespace)}/restore`, {
+      method: 'POST',
+      query: { dryRun: 1 },
+      body,
+    });
   /** Returns false while the restore is still running; call it again then. */
   readonly finishReplacing = async (id: string) =>
     (await this.request(`/v1/restores/${id}/finish`, { method: 'POST' })).status === 204;
@@ -297,11 +304,16 @@ export class ApiClient<R extends Reply = Response> {
   readonly finishRestore = (id: string) => this.text(`/v1/restores/${id}/finish`, { method: 'POST' });
 
   readonly heldBackups = () => this.json<HeldBackups>('/v1/backups/held');
+  readonly holdBackup = (file: string) =>
+    this.json<HeldBackups>(`/v1/backups/held/${segment(file)}`, { method: 'PUT' });
   readonly releaseBackup = (file: string) =>
     this.json<HeldBackups>(`/v1/backups/held/${segment(file)}`, { method: 'DELETE' });
   /** `revision` is from `heldBackups` before the restore, and `startedAt` from the file's header. */
-  readonly reportRestored = (revision: number, startedAt: number) =>
-    this.#post<HeldBackups>('/v1/backups/restored', { revision, startedAt });
+  readonly reportRestored = (
+    revision: number,
+    startedAt: number,
+    part: { shards?: readonly number[]; namespaces?: readonly string[] } = {},
+  ) => this.#post<HeldBackups>('/v1/backups/restored', { revision, startedAt, ...part });
 
   /** Without a token, renews the session of the cookie. */
   readonly openSession = (token?: string) =>

@@ -1,5 +1,5 @@
-// The torture lab's scenario `backups`: losses, shard resets, scheduled backups, resizes, crashes and restores in random
-// order, with `keep: 1`. Keys are written before each step, and the invariant (backup-record.ts) is checked after it.
+// The torture lab's scenario `backups`: losses, shard resets, flushes, scheduled backups, resizes, crashes and restores in
+// random order, with `keep: 1`. Keys are written before each step, and the invariant (backup-record.ts) is checked after it.
 import { join } from 'node:path';
 import { ApiError, kvPath } from '../../../worker/api/client.ts';
 import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
@@ -117,6 +117,15 @@ class Drill {
         return;
       case 'restore':
         return this.#restore();
+      case 'flush':
+        // Holds from earlier restores would keep the keys by chance.
+        for (const { file } of (await retry('the holds', api.heldBackups)).losses)
+          await api.releaseBackup(file);
+        this.record.lose();
+        return api.purge({ namespaces: [NAMESPACE] });
+      case 'namespace restore':
+      case 'shard restore':
+        return this.#restorePart();
       case 'cancelled restore':
         await retry('the restore to begin', () => api.beginReplacing('0'.repeat(64), 0));
         await roundel(this.edge, 'shards', 'cancel');
@@ -162,18 +171,41 @@ class Drill {
     await retry('the end of the job', async () => (await this.edge.api.shardJob()).job === null);
   }
 
-  /** Restores the first file that the status names, as an operator would. */
+  /** Runs the commands that the status recommends, the latest file's first. No later write may be lost. */
+  async #restorePart(): Promise<void> {
+    const advised = async () =>
+      (await this.edge.api.status()).problems.flatMap(({ what, todo }) => {
+        const [file, flags] = [/roundel-\S+\.gz/.exec(what)?.[0], /restore FILE ([^`]+)`/.exec(todo)?.[1]];
+        return file && flags ? [[join(this.#folder, file), ...flags.split(' ')]] : [];
+      });
+    // A backup that is being written may still find a loss.
+    await this.#awaitRotation();
+    const before = await this.#values();
+    const commands = await retry('the status', advised);
+    for (const args of commands.sort().reverse()) await roundel(this.edge, 'restore', ...args);
+    const values = await this.#checkRestored(`${commands.length} files`);
+    if ([...before.keys()].some((key) => !values.has(key)))
+      throw new Error('the restore has lost later writes');
+    await this.#awaitRotation();
+  }
+
+  /** Restores the whole of the first file that the status names. */
   async #restore(): Promise<void> {
     const [file] = await this.#heldFiles();
     if (file === undefined) throw new Error('the status names no backup to restore');
     await roundel(this.edge, 'restore', join(this.#folder, file), '--replace', '--no-config');
     await this.#awaitJob();
+    await this.#checkRestored(file);
+  }
+
+  async #checkRestored(file: string): Promise<Map<string, string>> {
     const values = await this.#values();
     const missing = this.record.missingIn(values);
     if (missing > 0) throw new Error(`${missing} keys are missing after the restore of ${file}`);
     const held = await this.#heldFiles();
     if (held.length > 0) throw new Error(`the status still names ${held.join(', ')} after the restore`);
     this.record.restore([...values.keys()], Date.now());
+    return values;
   }
 
   async #heldFiles(): Promise<string[]> {

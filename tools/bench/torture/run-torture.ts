@@ -18,7 +18,7 @@ export const SCENARIOS = [
   },
   {
     name: 'backups',
-    summary: 'losses, shard resets, scheduled backups, resizes, kills and restores in random order',
+    summary: 'losses, shard resets, flushes, scheduled backups, resizes, kills and restores in random order',
   },
 ] as const;
 

@@ -5,8 +5,9 @@ import * as z from 'zod';
 import { type NamespaceRestored, namespaceRestoredSchema } from '../../../core/api/backup.ts';
 import { latestShardMap } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
+import { flag } from '../../api/validate.ts';
 import { kvNamespace } from '../../kv/store/kv-address.ts';
-import { loadEntries } from '../../kv/store/load-entries.ts';
+import { countExisting, loadEntries } from '../../kv/store/load-entries.ts';
 
 export const RESTORE_NAMESPACE_CALL: Operation = operation({
   method: 'POST',
@@ -16,6 +17,7 @@ export const RESTORE_NAMESPACE_CALL: Operation = operation({
     'Writes entries of an export into their namespace, not atomically. The body is that of `restores/{id}/pairs`.',
   query: z.strictObject({
     existing: z.enum(['keep', 'overwrite']).default('keep').describe('What happens to a key that exists.'),
+    dryRun: flag.optional().describe('1: writes nothing, and counts the keys that exist.'),
   }),
   body: { type: 'bytes' },
   responses: {
@@ -24,7 +26,7 @@ export const RESTORE_NAMESPACE_CALL: Operation = operation({
   },
   async handle(call) {
     const namespace = kvNamespace(call.path.namespace);
-    const kept = await loadEntries(
+    const kept = await (call.query.dryRun ? countExisting : loadEntries)(
       call,
       await latestShardMap(call),
       (write) => (write.namespace === namespace ? null : `"namespace" must be "${namespace}"`),

@@ -2,7 +2,7 @@
 // Durable Objects; core/status turns their replies into sentences.
 
 import { type Status, statusSchema } from '../../../core/api/status.ts';
-import { awaitingRestore } from '../../../core/backup/retention.ts';
+import { awaitingRestore, openHolds } from '../../../core/backup/retention.ts';
 import { backupSchema } from '../../../core/config/schema/backup-schema.ts';
 import { evaluateStatus } from '../../../core/status/evaluate-status.ts';
 import type { StatusInputs, StatusReply } from '../../../core/status/status-inputs.ts';
@@ -76,6 +76,7 @@ async function collectStatus(call: Call<unknown, unknown>): Promise<StatusInputs
     backup,
     // A Directory that does not respond is reported already, and one of an earlier release holds nothing.
     heldBackups: held.type === 'known' ? awaitingRestore(held.value.retention) : undefined,
+    backupLosses: held.type === 'known' ? openHolds(held.value.retention).losses : undefined,
     stats,
     events,
     incidents,

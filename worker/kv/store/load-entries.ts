@@ -47,6 +47,18 @@ export function loadEntries(
   });
 }
 
+/** Writes nothing, and returns how many of the batch's keys exist. */
+export const countExisting: typeof loadEntries = (upload, map, problemOf = () => null) =>
+  load(upload, problemOf, (commands) =>
+    Promise.all(
+      commands.map(async ({ key }) => {
+        const read = await upload.edge.shards.kv.read(map, key, LINEARIZABLE, false);
+        if (read.type !== 'found' && read.type !== 'absent') throw failureProblem(read);
+        return read.type === 'found' ? { type: 'condition-failed', etag: read.etag } : null;
+      }),
+    ),
+  );
+
 /**
  * Writes the batch into the new replica groups of a replacing restore, which do not serve yet and are in no edge's map.
  */

@@ -7,6 +7,7 @@ import {
   awaitingRestore,
   heldFiles,
   NO_RETENTION,
+  openHolds,
   type RetentionRequest,
 } from '../../../../core/backup/retention.ts';
 import {
@@ -16,7 +17,7 @@ import {
   NO_SCHEDULE,
   reportOf,
 } from '../../../../core/backup/schedule.ts';
-import { checkHeldBackups } from '../../../../core/status/check-backup.ts';
+import { checkBackupLosses, checkHeldBackups } from '../../../../core/status/check-backup.ts';
 import { Commands } from '../../../../core/status/commands.ts';
 import type { StatusInputs } from '../../../../core/status/status-inputs.ts';
 import { withCliCommands } from '../../../../core/status/status-text.ts';
@@ -164,6 +165,128 @@ describe('a restore', () => {
     deployment.restore(good, revision);
     expect(deployment.outstanding()).toEqual([good.file, partial.file]);
   });
+});
+
+describe('a backup that has lost most of a namespace', () => {
+  /** Completes a backup that lacks these keys of `predecessor`. */
+  function lose(deployment: Deployment, predecessor: { file: string }, lost: Record<string, number>) {
+    const namespaces = Object.entries(lost).map(([namespace, keys]) => ({ namespace, keys, lost: keys }));
+    const backup = { ...deployment.begin(), loss: { file: predecessor.file, namespaces } };
+    deployment.send(backup);
+    return backup;
+  }
+  const open = ({ state }: Deployment) => openHolds(state).losses.map(({ namespace }) => namespace);
+
+  function afterFlush() {
+    const deployment = new Deployment();
+    const good = deployment.backUp();
+    lose(deployment, good, { shop: 100, jobs: 10 });
+    const restore = (...namespaces: string[]) =>
+      deployment.send({
+        type: 'restored',
+        startedAt: good.startedAt,
+        revision: deployment.state.revision,
+        namespaces,
+      });
+    return { deployment, good, restore };
+  }
+
+  it('holds its predecessor until each namespace is restored and backed up', () => {
+    const { deployment, good, restore } = afterFlush();
+    const keys = [
+      ['shop', 50],
+      ['jobs', 10],
+    ] as const;
+    deployment.send({ ...deployment.begin(), keys });
+    const known: Partial<StatusInputs> = { backupLosses: openHolds(deployment.state).losses };
+    expect(checkBackupLosses(known as StatusInputs, new Commands(''))).toMatchObject([
+      {
+        what: expect.stringContaining(good.file),
+        todo: expect.stringContaining('--namespace shop --namespace jobs`'),
+      },
+    ]);
+    restore('shop');
+    expect(open(deployment)).toEqual(['jobs']);
+    restore('jobs');
+    expect([open(deployment), deployment.held()]).toEqual([[], [good.file]]);
+    deployment.send({ ...deployment.begin(), keys });
+    expect(deployment.held()).toEqual([]);
+  });
+
+  it('holds it again if the restored keys are flushed before their backup', () => {
+    const { deployment, restore } = afterFlush();
+    restore('shop', 'jobs');
+    deployment.send({ ...deployment.begin(), keys: [['jobs', 10]] });
+    expect(open(deployment)).toEqual(['shop']);
+  });
+
+  it('also holds the file that was restored since its predecessor', () => {
+    const { deployment, good, partial } = afterLoss();
+    deployment.restore(good);
+    lose(deployment, partial, { shop: 100 });
+    expect(deployment.held()).toEqual([good.file, partial.file]);
+  });
+
+  it.each(['restore', 'release'])('is left to the reset that caused it, also after its %s', (type) => {
+    for (const isEndedFirst of [false, true]) {
+      const deployment = new Deployment();
+      const good = deployment.backUp();
+      deployment.reset();
+      const loss = { file: good.file, namespaces: [{ namespace: 'shop', keys: 9, lost: 9 }] };
+      const running = { ...deployment.begin(), loss };
+      if (!isEndedFirst) deployment.send(running);
+      expect(open(deployment)).toEqual([]);
+      const { revision } = deployment.state;
+      deployment.send(
+        type === 'release' ? { type, file: good.file } : { ...good, type: 'restored', revision, shards: [0] },
+      );
+      deployment.send(running);
+      deployment.send({ ...deployment.begin(), keys: [['shop', 9]] });
+      expect(deployment.held()).toEqual([]);
+    }
+  });
+
+  it('stays held for the namespaces that are too many to list', () => {
+    const deployment = new Deployment();
+    const good = deployment.backUp();
+    lose(deployment, good, Object.fromEntries(Array.from({ length: 25 }, (_, i) => [`n${i}`, 2])));
+    const { revision } = deployment.state;
+    deployment.send({ ...good, type: 'restored', revision, namespaces: open(deployment).slice(0, 20) });
+    expect(openHolds(deployment.state).losses).toMatchObject([{ file: good.file, lost: 10 }]);
+  });
+
+  it('gives way to ten larger losses', () => {
+    const { deployment, good } = afterFlush();
+    for (let i = 0, last = deployment.backUp(); i < 30; i++) last = lose(deployment, last, { queue: 5 });
+    expect(deployment.held()).toHaveLength(10);
+    expect(deployment.held()).toContain(good.file);
+  });
+});
+
+it('a restore of one shard ends only its hold, which a reset of other slots does not reopen', () => {
+  const deployment = new Deployment();
+  const good = deployment.backUp();
+  const reset = (shard: number, ...range: number[]) => {
+    deployment.state = afterReset(deployment.state, { shard, isKept: false, resetAt: 0, slots: [range] });
+    return awaitingRestore(deployment.state).map((hold) => hold.shard);
+  };
+  reset(0, 0, 99);
+  reset(1, 100, 199);
+  deployment.send({ ...good, type: 'restored', revision: deployment.state.revision, shards: [0] });
+  expect(reset(2, 200, 299)).toEqual([1, 2]);
+  expect(reset(3, 99, 120)).toEqual([0, 1, 2, 3]);
+});
+
+it("an operator's hold outlasts resets, restores and backups, until it is released", () => {
+  const deployment = new Deployment();
+  const chosen = deployment.backUp();
+  deployment.send({ type: 'hold', file: chosen.file });
+  deployment.reset();
+  deployment.restore(chosen);
+  deployment.backUp();
+  expect(deployment.held()).toEqual([chosen.file]);
+  deployment.send({ type: 'release', file: chosen.file });
+  expect(deployment.held()).toEqual([]);
 });
 
 it("the driver reports a backup's revision, unless an earlier release wrote it", () => {

@@ -7,7 +7,7 @@ describe('the plan', () => {
   it('depends on the seed alone, and has every type of step', () => {
     expect(planDrill(1, 40)).toEqual(planDrill(1, 40));
     expect(planDrill(1, 40)).not.toEqual(planDrill(2, 40));
-    expect(new Set(planDrill(1, 200).map(({ type }) => type)).size).toBe(8);
+    expect(new Set(planDrill(1, 200).map(({ type }) => type)).size).toBe(11);
   });
 
   it('has only possible steps, and ends with a rotation between a reset and its restore', () => {

@@ -1,0 +1,119 @@
+// Finds out whether a backup has lost most of a namespace's permanent keys (those without a TTL), from the lines of its
+// file. Counts would miss a flush after which the application writes new keys. So each backup keeps a sample of each
+// namespace, the keys with the lowest hashes, and the next one looks for them.
+import { hashKey } from '../sharding/key-hash.ts';
+import type { EntryAddress, ExportLine } from './export-lines.ts';
+
+/** A key, with what it takes to apply later lines to it: its hash, its shard, and the hashes of its tags. */
+type Found = readonly [hash: number, shard: number, ...tags: number[]];
+
+interface NamespaceSample {
+  readonly namespace: string;
+  /** The sample has all keys whose hashes are below this. */
+  readonly below: number;
+  /** Those keys, and the predecessor's samples, as far as the lines up to here have them. */
+  readonly found: readonly Found[];
+}
+
+export interface KeySample {
+  /** The shard that the last line belongs to. */
+  readonly shard: number;
+  readonly namespaces: readonly NamespaceSample[];
+}
+
+/** The numbers are estimates if the namespace is larger than its sample. */
+export interface LostKeys {
+  readonly namespace: string;
+  /** Permanent keys in the predecessor. */
+  readonly keys: number;
+  readonly lost: number;
+}
+
+export const NO_SAMPLE: KeySample = { shard: 0, namespaces: [] };
+
+const HASHES = 2 ** 32;
+/** The limits keep two samples within one stored row. */
+const NAMESPACES_MAX = 1_024;
+const SAMPLES_MAX = 4_096;
+const TAGS_MAX = 4;
+
+const hashOf = ({ group = '', key }: EntryAddress): number => hashKey(`${group}\0${key}`);
+const ownOf = ({ below, found }: NamespaceSample) => found.filter(([hash]) => hash < below);
+const keysOf = (sample: NamespaceSample) => Math.round((ownOf(sample).length * HASHES) / sample.below);
+const hashesOf = (found: readonly Found[]) => new Set(found.map(([hash]) => hash));
+
+/** Adds the lines of one part of the file. */
+export function withLines(sample: KeySample, predecessor: KeySample, text: string): KeySample {
+  let { shard } = sample;
+  const wanted = new Map(predecessor.namespaces.map(({ namespace, found }) => [namespace, hashesOf(found)]));
+  const namespaces = new Map(
+    sample.namespaces.map(({ namespace, below, found }) => [
+      namespace,
+      { below, found: new Map(found.map((one) => [one[0], one])) },
+    ]),
+  );
+  const drop = (isVoid: (one: Found) => boolean) => {
+    for (const { found } of namespaces.values())
+      for (const one of found.values()) if (one[1] === shard && isVoid(one)) found.delete(one[0]);
+  };
+  for (const json of text.split('\n')) {
+    if (json === '' || json.startsWith('{"chunk"')) continue;
+    const line: ExportLine = JSON.parse(json);
+    if ('resume' in line) shard = line.resume;
+    else if ('shard' in line) {
+      ({ shard } = line);
+      drop(() => true);
+    } else if ('purge' in line) {
+      const scope = hashKey(line.purge);
+      // A flush reaches the shards one by one, and the file may end between two of them.
+      if (line.purge.startsWith('namespace:')) namespaces.delete(line.purge.slice('namespace:'.length));
+      else drop((one) => one.includes(scope, 2));
+    } else if ('key' in line) {
+      const [{ namespace }, hash] = [line, hashOf(line)];
+      if ('gone' in line || line.expiresAt !== undefined) {
+        namespaces.get(namespace)?.found.delete(hash);
+        continue;
+      }
+      if (!namespaces.has(namespace) && (namespaces.size < NAMESPACES_MAX || wanted.has(namespace)))
+        namespaces.set(namespace, { below: HASHES, found: new Map() });
+      const { below = 0, found } = namespaces.get(namespace) ?? {};
+      if (hash >= below && !wanted.get(namespace)?.has(hash)) continue;
+      const tags = (line.tags ?? []).slice(0, TAGS_MAX).map((tag) => hashKey(`tag:${tag}`));
+      found?.set(hash, [hash, shard, ...tags]);
+    }
+  }
+  const size = Math.floor(SAMPLES_MAX / namespaces.size);
+  return {
+    shard,
+    namespaces: [...namespaces].map(([namespace, { below: before, found }]) => {
+      const sorted = [...found.values()].sort((a, b) => a[0] - b[0]);
+      const below = Math.min(before, sorted[size]?.[0] ?? HASHES);
+      const isKept = ([hash]: Found) => hash < below || wanted.get(namespace)?.has(hash);
+      return { namespace, below, found: sorted.filter(isKept) };
+    }),
+  };
+}
+
+/** The namespaces of which the complete backup has lost more than half, the largest loss first. */
+export function lostKeys(sample: KeySample, predecessor: KeySample): LostKeys[] {
+  const present = new Map(sample.namespaces.map(({ namespace, found }) => [namespace, hashesOf(found)]));
+  return predecessor.namespaces
+    .flatMap((before) => {
+      const { namespace, found } = before;
+      const share = found.filter(([hash]) => !present.get(namespace)?.has(hash)).length / found.length;
+      const keys = keysOf(before);
+      return share > 0.5 ? [{ namespace, keys, lost: Math.round(share * keys) }] : [];
+    })
+    .sort((a, b) => b.lost - a.lost);
+}
+
+/** What the next backup needs of a complete one. */
+export const asPredecessor = ({ namespaces }: KeySample): KeySample => ({
+  ...NO_SAMPLE,
+  namespaces: namespaces
+    .slice(0, NAMESPACES_MAX)
+    .map((one) => ({ ...one, found: ownOf(one).map(([hash]): Found => [hash, 0]) })),
+});
+
+export const keyCounts = ({ namespaces }: KeySample): [namespace: string, keys: number][] =>
+  namespaces.map((one) => [one.namespace, keysOf(one)]);
