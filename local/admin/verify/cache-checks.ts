@@ -153,9 +153,12 @@ export const sliceCheck = (session: RunSession): Check => ({
           `a range of an .mp4 file got status ${status} with ${text.length} bytes`,
           `find ${PROXY_IN_FRONT} that removes Range`,
         );
-      // The origin fills the file with the id of the request that fetches it.
-      if (text.includes(requestOf(video) ?? ''))
-        throw new Fault('a range of an .mp4 file came from the origin every time');
+      // The origin fills the file with the id of the request that fetches it. A collapsed request read that from memory.
+      const cacheStatus = headers.get('cache-status') ?? 'none';
+      if (text.includes(requestOf(video) ?? '') || /;\s*collapsed/.test(cacheStatus))
+        throw new Fault(
+          `a range of an .mp4 file was not served from the slice store (Cache-Status: ${cacheStatus})`,
+        );
       return 'a range of an .mp4 file was served from the slice store';
     }),
 });
