@@ -295,8 +295,10 @@ describe('a backend', () => {
 });
 
 describe('the site', () => {
-  it('fails without routes and keys', async () => {
-    await withConfig({ ...configWith([backendA()]), routes: [] }, async () => {
+  it('fails without routes, unless it only stores keys', async () => {
+    await withConfig({ ...configWith([]), pools: {}, routes: [] }, async () => {
+      await product.api.text('/v1/kv/shop/cart', { method: 'PUT', body: 'apples' });
+      expect((await verify()).failed).toEqual([]);
       await product.api.purge({ namespaces: ['shop'] });
       expect((await verify()).failed).toEqual(['status']);
     });
