@@ -2,12 +2,12 @@
 // environment, a local state directory or .dev.vars, checks the URL before it sends the token, and turns failed calls
 // into messages for the user.
 import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { plain } from '../../core/text/plain-text.ts';
 import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../worker/api/client.ts';
 import { ADDRESS_FILE } from '../support/address-file.ts';
 import { isLoopbackUrl } from '../support/local-address.ts';
-import { callersFolder, isPackage, repository } from '../support/repository.ts';
+import { callersFolder, stateFolderOf } from '../support/repository.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import { devServerOf } from './dev-server.ts';
 import { Failure, type FieldErrors } from './failure.ts';
@@ -59,9 +59,6 @@ async function isAccepted(connection: () => Connection): Promise<boolean> {
     return error instanceof ApiError && error.problem !== null && error.status !== 401;
   }
 }
-
-const stateFolderOf = (state?: string): string =>
-  resolve(callersFolder(), state ?? join(isPackage ? '.' : repository, '.roundel/state'));
 
 /** A token from a state directory goes only to the address of that directory's edge. */
 function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS.ProcessEnv): Connection {

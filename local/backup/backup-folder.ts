@@ -20,8 +20,12 @@ export interface BackupFolder {
 }
 
 /** Throws a StartError if the folder cannot be created or written. Backups contain secrets, so only the owner can read them. */
-export async function serveBackupFolder(folder: string, statePath: string): Promise<BackupFolder> {
-  const socket = join(await socketFolder(statePath, SOCKET), SOCKET);
+export async function serveBackupFolder(
+  folder: string,
+  statePath: string,
+  socketPath?: string,
+): Promise<BackupFolder> {
+  const socket = socketPath ?? join(await socketFolder(statePath, SOCKET), SOCKET);
   // It is not created again: with its disk unmounted, backups would go to the wrong one.
   const missing = `the folder ${folder} is missing: create it, or mount its disk`;
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {

@@ -28,6 +28,7 @@ export class EventPrinter {
   readonly #tail = new EventTail();
   #isPolling = false;
   #isHinted = false;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: EventPrinterOptions) {
     this.#options = options;
@@ -35,13 +36,17 @@ export class EventPrinter {
   }
 
   /**
-   * Polls until the process ends. The timers do not keep it alive. Resolves when the first poll has set the starting
+   * Polls until `stop`. The timers do not keep it alive. Resolves when the first poll has set the starting
    * point, or is overdue.
    */
   async start(): Promise<void> {
     await within(this.poll(), POLL_INTERVAL_MS);
-    setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
+    this.#timer = setInterval(() => void this.poll(), POLL_INTERVAL_MS).unref();
     setTimeout(() => void this.printOpenProblems(Date.now()), OPEN_PROBLEMS_DELAY_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
   }
 
   /** Prints the problems that began before this start and are still open. Never rejects. */

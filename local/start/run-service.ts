@@ -1,8 +1,8 @@
 // The main program of `roundel start` (self-hosting). It runs the Worker on plain workerd over a state directory, with
 // the user's configuration, or else a demo with mock origins. It then supervises the processes, and reloads or
-// drains and stops on signals.
+// drains and stops on signals. After `roundel restart` it runs again, as the successor of the previous supervisor.
 import { randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import module from 'node:module';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -14,11 +14,12 @@ import { EventPoster } from '../supervision/event-poster.ts';
 import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
 import { ADDRESS_FILE } from '../support/address-file.ts';
-import { callersFolder, isPackage, ROUNDEL, repository } from '../support/repository.ts';
+import { callersFolder, ROUNDEL, stateFolderOf } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { bracketed, type Control, clientOf } from '../workerd/call-edge.ts';
-import { rolesOf } from '../workerd/edge-processes.ts';
+import { versionOfPackage } from '../support/version-of-package.ts';
+import { bracketed, clientOf } from '../workerd/call-edge.ts';
+import { type Generation, pathOf, rolesOf, socketFolder } from '../workerd/edge-processes.ts';
 import { startGuard } from '../workerd/guard.ts';
 import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { openStateFolder } from '../workerd/state-folder.ts';
@@ -27,6 +28,9 @@ import { openAccessLog } from './access-log.ts';
 import { chooseConfig } from './choose-config.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
 import { EventPrinter } from './event-printer.ts';
+import { FirstProcess } from './first-process.ts';
+import { offerHandover, takeOver } from './handover.ts';
+import { nextOf, SUCCESSION_VARIABLE, type Succession, send } from './handover-messages.ts';
 import {
   dropMarkerIfStateMayBeEmpty,
   type InitialConfig,
@@ -40,7 +44,7 @@ import { checkDescriptorLimit, checkPorts } from './preflight.ts';
 import { hasConcurrencyLimit, processesToRun, setsConcurrencyLimit } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
 import { readDevVars, secretsOf, settingsIn } from './secrets.ts';
-import { handleSignals } from './signals.ts';
+import { handleForwardedSignals, handleSignals, type SignalHandlers } from './signals.ts';
 import { startMocks } from './start-mocks.ts';
 import { parseStartOptions, type StartOptions } from './start-options.ts';
 import { cacheAdvice, tryOrigins } from './try-origins.ts';
@@ -56,9 +60,24 @@ const FLUSH_TIMEOUT_MS = 2_000;
 /** An idle edge has stopped by then, without a message. */
 const QUIET_DRAIN_MS = 500;
 
-/** The cleanup steps of what was started. They run once, in reverse order. */
-const undo: (() => Promise<void> | void)[] = [];
+const MONITOR_INTERVAL_MS = 1_000;
+
+const succession: Succession | null = JSON.parse(process.env[SUCCESSION_VARIABLE] ?? 'null');
+delete process.env[SUCCESSION_VARIABLE];
+
+type Step = () => Promise<void> | void;
+/** The cleanup steps of what was started. They run once, in reverse order: those of the supervisor, then the others. */
+const undo: Step[] = [];
+const undoAtExit: Step[] = [];
+let undone: Promise<void> | undefined;
+/** Idle in a successor. */
+const firstProcess = new FirstProcess((status) => {
+  if (status !== 0) notify(`the supervisor has exited with status ${status}`);
+  void end(status);
+});
 let ending = false;
+/** A successor serves. */
+let isRetired = false;
 const stopAtOnce = new AbortController();
 /** The start, then one reload after another. */
 let work = Promise.resolve();
@@ -68,16 +87,50 @@ let reopenLog = async (): Promise<void> => {};
 async function end(status: number): Promise<void> {
   if (ending) return;
   ending = true;
+  firstProcess.forward('stop');
   await Promise.race([work, pause(START_GRACE_MS)]);
-  for (const step of undo.splice(0).reverse()) await step();
+  undone ??= run(undo);
+  await Promise.all([undone, firstProcess.ended()]);
+  await run(undoAtExit);
   process.exit(status);
+}
+
+async function run(steps: Step[]): Promise<void> {
+  for (const step of steps.splice(0).reverse()) await step();
+}
+
+function retire(): void {
+  isRetired = true;
+  if (succession) void end(0);
+  else undone ??= run(undo);
+}
+
+/** The pause between two rounds of a monitor. The first process outlives its supervisor, whose monitors end here. */
+const untilNextRound = (): Promise<void> =>
+  pause(MONITOR_INTERVAL_MS, undefined, { ref: false }).then(() =>
+    isRetired ? new Promise(() => {}) : undefined,
+  );
+
+async function ownSocketFolder(statePath: string): Promise<string> {
+  const folder = await socketFolder(statePath, 'backups.99999');
+  // What is left would pile up, and be in the way of a copy of the state directory.
+  const empty = () => {
+    for (const name of existsSync(folder) ? readdirSync(folder) : [])
+      rmSync(join(folder, name), { recursive: true, force: true });
+  };
+  empty();
+  undoAtExit.push(empty);
+  await firstProcess
+    .listen(folder, statePath)
+    .catch((error) => notify(`warning: roundel restart will not work: ${sentenceOf(error)}`));
+  return folder;
 }
 
 async function drain(supervisor: Supervisor, seconds: number): Promise<void> {
   const notice = setTimeout(
     notify,
     QUIET_DRAIN_MS,
-    `draining: requests in flight have up to ${seconds} s; a second signal stops immediately`,
+    `draining: requests in flight have up to ${seconds} s${isRetired ? '' : '; a second signal stops immediately'}`,
   );
   const limit = pause(seconds * 1_000, `the drain timeout of ${seconds} s has expired`, {
     signal: stopAtOnce.signal,
@@ -109,24 +162,27 @@ async function start(options: StartOptions): Promise<void> {
   reopenLog = async () => accessLog?.reopen();
   const given = chooseConfig(options, folder);
   const hasMocks = options.mocks && (given === null || options.isMockPortGiven);
-  const usualState = join(isPackage ? folder : repository, '.roundel/state');
-  const state = await openStateFolder(
-    options.state === null ? usualState : resolve(folder, options.state),
-    notify,
-  );
-  undo.push(state.release);
-  await checkPorts([
-    { host: options.host, port: options.port, what: 'the edge', flag: '--port' },
-    ...(options.redisPort === null
-      ? []
-      : [{ host: options.host, port: options.redisPort, what: 'Redis clients', flag: '--redis-port' }]),
-    ...(hasMocks ? mockPorts(options.mockPort) : []),
-  ]);
+  const state = await openStateFolder(stateFolderOf(options.state), notify, succession);
+  undoAtExit.push(state.release);
+  const generation: Generation = {
+    number: succession?.generation ?? 0,
+    socketFolder: succession?.socketFolder ?? (await ownSocketFolder(state.path)),
+  };
+  if (!succession)
+    await checkPorts([
+      { host: options.host, port: options.port, what: 'the edge', flag: '--port' },
+      ...(options.redisPort === null
+        ? []
+        : [{ host: options.host, port: options.redisPort, what: 'Redis clients', flag: '--redis-port' }]),
+      ...(hasMocks ? mockPorts(options.mockPort) : []),
+    ]);
   checkDescriptorLimit(notify);
   // Early, since the first workerd waits for it.
   startGuard();
   const backups =
-    options.backups === null ? null : await serveBackupFolder(resolve(folder, options.backups), state.path);
+    options.backups === null
+      ? null
+      : await serveBackupFolder(resolve(folder, options.backups), state.path, pathOf(generation, 'backups'));
   undo.push(() => backups?.close());
   let sliceBytes = () => 0;
   const disk = await serveDiskSpace(() => measureForShards(state, sliceBytes()));
@@ -141,7 +197,7 @@ async function start(options: StartOptions): Promise<void> {
         if (!ending) notify(`mock origin ${name} has exited`);
       },
     });
-    undo.push(mocks.stop);
+    undoAtExit.push(mocks.stop);
     return mocks.urls;
   };
   let config: InitialConfig | null = given;
@@ -172,6 +228,7 @@ async function start(options: StartOptions): Promise<void> {
       if (accessLog && isAccessLine(line)) accessLog.write(line);
       else log(line);
     },
+    generation,
     backupsSocket: backups?.socket,
     diskAddress: disk.address,
     ports: [options.port],
@@ -183,11 +240,16 @@ async function start(options: StartOptions): Promise<void> {
   const mayLimit = options.processes === null && processes > 1;
   // The file is usually what the edge serves, so that the processes need not be started a second time.
   const expectsLimit = mayLimit && given !== null && setsConcurrencyLimit(JSON.parse(given.text));
-  let edge = await serve(expectsLimit, before && ((control) => before(withRetries(control))));
-  const isOutdated = await after?.(withRetries(edge.control)).catch(async (error: unknown) => {
-    await edge.workerd.stop();
-    throw error;
-  });
+  const inherited = succession && (await takeOver(process, succession, serving));
+  let edge = await (inherited
+    ? serveEdge({ ...serving, roles: rolesOf(processes), generation: { ...generation, inherited } })
+    : serve(expectsLimit, before && ((control) => before(withRetries(control)))));
+  const isOutdated =
+    !succession &&
+    (await after?.(withRetries(edge.control)).catch(async (error: unknown) => {
+      await edge.workerd.stop();
+      throw error;
+    }));
   const isLimited = mayLimit && (await hasConcurrencyLimit({ control: withRetries(edge.control) }));
   if (isLimited) {
     notify(
@@ -200,20 +262,34 @@ async function start(options: StartOptions): Promise<void> {
     edge = await serve(isLimited);
   }
   sliceBytes = edge.sliceBytes;
-  const events = new EventPoster(edge);
+  const events = new EventPoster(edge, untilNextRound);
   connectEvents(events);
   const supervisor = new Supervisor({ edge, events, notify, drainSeconds: options.drainSeconds });
   undo.push(() => drain(supervisor, options.drainSeconds));
   await supervisor.start();
-  void monitorDisk(state.path, events, notify);
-  void monitorState(state, events, notify);
+  const { control } = edge;
+  let problem: string | null = null;
+  if (succession) {
+    const retired = nextOf(process, 'retired', 'gone');
+    send(process, { type: 'ready' });
+    await retired;
+    // Only now, since the old processes may lack a secret that the file names.
+    await before?.(withRetries(control)).catch((error: unknown) => {
+      problem = `${sentenceOf(error)}; the new process serves the previous configuration`;
+      notify(problem);
+    });
+  }
+  void monitorDisk(state.path, events, notify, untilNextRound);
+  void monitorState(state, events, notify, untilNextRound);
   // These events resolve the incidents that an earlier run may have left open.
-  events.post('reload-succeeded', 'config');
+  if (problem === null) events.post('reload-succeeded', 'config');
+  else
+    events.post('reload-failed', 'config', {
+      path: options.config ?? 'roundel.json',
+      reason: 'the edge rejected it; stderr has the details',
+    });
   if (options.accessLog === null || options.accessLog === '-')
     events.post('disk-recovered', 'access-log', {});
-  // Not through the shared port, where a hung process may get the call.
-  const socketPath = edge.processes[0]?.ownSocket;
-  const control: Control = (path, call) => edge.control(path, socketPath ? { ...call, socketPath } : call);
   if (config !== null) await rememberSource(config, state.path);
   const file = given?.type === 'file' && (!given.isFound || isMarked(given, state.path)) ? given : null;
   const current = await configInUse(edge);
@@ -233,7 +309,7 @@ async function start(options: StartOptions): Promise<void> {
         `${ROUNDEL} config history${flags} lists the versions to roll back to`,
     );
   }
-  if (!options.mocks && given === null && isDemo) {
+  if (!succession && !options.mocks && given === null && isDemo) {
     notify(
       'this state directory has the demo configuration, but --no-mocks disables its four origins: ' +
         'every request will fail; pass your own with --config, or start without --no-mocks',
@@ -245,10 +321,10 @@ async function start(options: StartOptions): Promise<void> {
     );
   }
   // Before the address is announced, or a change made at once would count as history and not be printed.
-  await new EventPrinter({
+  const printer = new EventPrinter({
     control,
     log: (line) => {
-      if (!ending) log(line);
+      if (!ending && !isRetired) log(line);
     },
     hint: `roundel: for details and next steps, run ${ROUNDEL} status${flags}`,
     // Every change of the configuration is an event.
@@ -258,10 +334,29 @@ async function start(options: StartOptions): Promise<void> {
         .then(offerMocks)
         .catch((error) => notify(`cannot start the mock origins: ${sentenceOf(error)}`));
     },
-  }).start();
+  });
+  await printer.start();
+  undo.push(() => printer.stop());
   const url = publicUrl(edge, options.host);
   // The CLI finds the local server by this file.
   writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
+  if (succession) {
+    offerHandover(process, edge, supervisor, retire);
+    notify(`restarted: release ${versionOfPackage()} serves, supervised by PID ${process.pid}`);
+    return send(process, { type: 'done', problem });
+  }
+  const {
+    ports: [port = 0],
+    redisPort,
+  } = edge;
+  offerHandover(firstProcess.link, edge, supervisor, retire);
+  firstProcess.onStarted({
+    port,
+    redisPort,
+    processes: edge.processes.length,
+    socketFolder: generation.socketFolder,
+    lockFd: state.lockFd,
+  });
   const origins =
     options.origins === null || isChanged
       ? null
@@ -300,21 +395,32 @@ const configInUse = ({ control }: Pick<ServedEdge, 'control'>) =>
 async function main(): Promise<void> {
   const options = parseStartOptions(process.argv.slice(2));
   if ('help' in options) process.stdout.write(options.help);
-  else await start(options);
+  else if (succession === null) await start(options);
+  else {
+    // The mock origins stay with the first process.
+    const { port, redisPort, processes } = succession;
+    await start({ ...options, port, redisPort, processes, mocks: false });
+  }
 }
 
 // Serving goes on when nobody reads the output any more.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
-handleSignals({
+const handlers: SignalHandlers = {
   stop: (status) => void end(status),
-  stopAtOnce: () => stopAtOnce.abort(),
+  stopAtOnce() {
+    firstProcess.forward('stop-at-once');
+    stopAtOnce.abort();
+  },
   reload() {
-    if (ending) return;
+    firstProcess.forward('reload');
+    if (ending || isRetired) return;
     // Not behind an earlier reload, which may be waiting for the edge.
     work = Promise.all([work, reopenLog()]).then(() => (ending ? undefined : reload()));
   },
   notify,
-});
+};
+handleSignals(handlers);
+if (succession) handleForwardedSignals(handlers);
 
 work = main().catch((error: unknown) => {
   // The stop signal may have reached a workerd that was starting.

@@ -1,5 +1,6 @@
 // Turns signals, and the exit of the npm that started this process, into requests to stop or reload.
 import { commandOf, parentOf } from '../workerd/process-table.ts';
+import { onMessage } from './handover-messages.ts';
 
 export interface SignalHandlers {
   /** May be called more than once. */
@@ -12,6 +13,14 @@ export interface SignalHandlers {
 /** A signal to the process group arrives twice, since npm, sudo and timeout forward theirs. */
 const FORWARDED_WITHIN_MS = 250;
 const NPM_EXITS_WITHIN_MS = 3_000;
+
+/** For a successor: the first process forwards its signals, and nothing may outlive that. */
+export function handleForwardedSignals({ stop, stopAtOnce, reload }: SignalHandlers): void {
+  onMessage(process, 'stop', () => stop(0));
+  onMessage(process, 'stop-at-once', stopAtOnce);
+  onMessage(process, 'reload', reload);
+  process.on('disconnect', () => process.exit(1));
+}
 
 export function handleSignals({ stop, stopAtOnce, reload, notify }: SignalHandlers): void {
   let stoppedAt: number | null = null;

@@ -25,12 +25,13 @@ export async function monitorDisk(
   path: string,
   events: Pick<EventPoster, 'post'>,
   notify: (line: string) => void,
+  wait = (): Promise<void> => pause(CHECK_INTERVAL_MS, undefined, { ref: false }),
 ): Promise<never> {
   // Random, so that a file system cannot compress it away.
   const probe = randomBytes(PROBE_BYTES);
   let wasFull: boolean | null = null;
   let wasLow = false;
-  for (; ; await pause(CHECK_INTERVAL_MS, undefined, { ref: false })) {
+  for (; ; await wait()) {
     const space = await statfs(path).catch(() => null);
     if (space === null) continue;
     const freeBytes = space.bavail * space.bsize;

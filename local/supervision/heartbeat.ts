@@ -14,6 +14,7 @@ export class Heartbeat {
   #pending: ClientRequest | null = null;
   #result: HeartbeatResult = 'silent';
   #missed = 0;
+  #announced: Promise<unknown> | undefined;
 
   constructor(target: RequestOptions) {
     this.#target = target;
@@ -59,7 +60,13 @@ export class Heartbeat {
     });
   }
 
-  announceDrain(): void {
-    for (const sent of [this.#open, this.#pending]) sent?.end('drain');
+  /** Resolves when the process has written its counters and log lines, or has exited. */
+  announceDrain(): Promise<unknown> {
+    this.#announced ??= Promise.all(
+      [this.#open, this.#pending].map(
+        (sent) => sent && !sent.destroyed && new Promise((resolve) => sent.end('drain').on('close', resolve)),
+      ),
+    );
+    return this.#announced;
   }
 }

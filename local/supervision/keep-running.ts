@@ -9,6 +9,8 @@ export interface Exitable {
 export interface KeepOptions<T extends Exitable> {
   readonly first: T;
   readonly startAgain: () => Promise<T>;
+  /** Awaited after each exit. True if the process was stopped for a handover, and may start again at once. */
+  readonly wasHandedOver?: () => Promise<boolean>;
   readonly onExit?: (reason: string) => void;
   /** True if the process was stopped on purpose. */
   readonly isOver: () => boolean;
@@ -31,13 +33,17 @@ export async function keepRunning<T extends Exitable>(options: KeepOptions<T>): 
     const since = now();
     const reason = await running.exited;
     options.onExit?.(reason);
+    let isDue = (await options.wasHandedOver?.()) ?? false;
     let why = `workerd exited: ${reason}`;
     if (now() - since >= STABLE_MS) pauseMs = FIRST_PAUSE_MS;
     for (let isRunning = false; !isRunning; ) {
       if (isOver()) return;
-      notify(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);
-      await pause(pauseMs);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+      if (!isDue) {
+        notify(`${why}; restarting in ${pauseMs / 1_000} s, with its stored data`);
+        await pause(pauseMs);
+        pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+      }
+      isDue = false;
       if (isOver()) return;
       try {
         running = await startAgain();

@@ -1,8 +1,9 @@
 // Supervises the workerd processes of a self-hosted server. It restarts those that crash or hang, all of them after the
 // clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
-// shutdown, and before a restart for the clock.
+// shutdown, before a restart for the clock, and when a successor takes over.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatDuration } from '../../core/text/sentences.ts';
+import { within } from '../../runtime/waiting.ts';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
 import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
@@ -17,7 +18,7 @@ export interface SupervisorOptions {
   readonly edge: ServedEdge;
   readonly events: Pick<EventPoster, 'post'>;
   readonly notify: (line: string) => void;
-  /** How long requests in flight may delay a restart for the clock. */
+  /** How long requests in flight may delay a restart. */
   readonly drainSeconds: number;
   /** Waits before a restart. Default: a timer. */
   readonly pause?: (ms: number) => Promise<void>;
@@ -33,6 +34,13 @@ interface Watched {
   readonly clockSteps: number;
 }
 
+type Draining = Pick<Watched, 'workerd' | 'heartbeat'>;
+
+/** For a process that has only Redis clients to finish its commands, and for any to write its logs. */
+const BRIEF_MS = 1_000;
+const SIGNAL_TIMEOUT_MS = 10_000;
+const CLIENTS_POLL_MS = 10;
+
 export class Supervisor {
   readonly #options: SupervisorOptions;
   /** By process number. A process that is ended on purpose is removed first, so its exit is no crash. */
@@ -45,6 +53,16 @@ export class Supervisor {
   #drainedForClock: Promise<unknown> = Promise.resolve();
   /** Whether the first process has only the objects. */
   readonly #hasObjectsProcess: boolean;
+  /** Those that are not restarted: stand-ins, and a first process that is being released. */
+  readonly #leaving = new Set<Draining>();
+  /** Set during a handover, in which nothing is restarted. */
+  #handover: {
+    readonly ended: Promise<void>;
+    end(): void;
+    standIn?: ServedProcess & { readonly number: number };
+  } | null = null;
+  /** Called after each attempt to start the first process again. */
+  #onFirstStarted = () => {};
   #isStopping = false;
   #isHandlingFiles = false;
 
@@ -66,13 +84,70 @@ export class Supervisor {
    */
   async drain(): Promise<void> {
     this.#isStopping = true;
-    const draining = [...this.#watched.values()].map((watched) => end(watched, 'drain'));
+    const draining = [...this.#watched.values(), ...this.#leaving].map((one) => end(one, 'drain'));
     await Promise.all([...draining, this.#drainedForClock]);
   }
 
   kill(): Promise<void> {
     this.#isStopping = true;
     return this.#options.edge.workerd.kill9();
+  }
+
+  /** Ends the process with the objects, for a successor. Clients are served meanwhile. `resume` or `retire` must follow. */
+  async release(): Promise<void> {
+    const { edge, drainSeconds } = this.#options;
+    const first = this.#watched.get(0);
+    if (this.#isStopping) throw new Error('the server is stopping');
+    if (first === undefined || this.#watched.size < edge.processes.length)
+      throw new Error('a workerd process has crashed, and is not running again yet');
+    let endHandover = () => {};
+    const ended = new Promise<void>((resolve) => {
+      endHandover = resolve;
+    });
+    this.#handover = { ended, end: endHandover };
+    // A stand-in's connection keeps the first from exiting, so elsewhere nothing would show that its clients are gone.
+    if (first.servesClients && process.platform === 'linux') {
+      const standIn = await edge.handover.startStandIn();
+      const heartbeat = new Heartbeat(standIn.heartbeat);
+      await heartbeat.send();
+      this.#leaving.add({ workerd: standIn.first, heartbeat });
+      this.#handover.standIn = standIn;
+    }
+    await edge.handover.keepFirstSockets();
+    this.#watched.delete(0);
+    this.#leaving.add(first);
+    await leave(first);
+    const exited = first.workerd.exited.then(() => true);
+    const limitAt = performance.now() + (first.servesClients ? drainSeconds * 1_000 : BRIEF_MS);
+    while (first.workerd.hasClients() && performance.now() < limitAt) {
+      if (await within(exited, CLIENTS_POLL_MS)) break;
+    }
+    await first.workerd.kill9();
+    this.#leaving.delete(first);
+  }
+
+  /** Takes the objects back after a failed handover. Resolves when they run, or have failed to start once. */
+  async resume(): Promise<void> {
+    const handover = this.#handover;
+    if (handover === null) return;
+    const started = new Promise<void>((resolve) => {
+      this.#onFirstStarted = resolve;
+    });
+    this.#handover = null;
+    handover.end();
+    if (!this.#watched.has(0) && !this.#isStopping) await started;
+    if (handover.standIn) this.#options.edge.handover.detachSockets(handover.standIn.number);
+    for (const standIn of this.#leaving) {
+      void leave(standIn);
+      void standIn.workerd.exited.then(() => this.#leaving.delete(standIn));
+    }
+  }
+
+  /** Leaves new connections to the successor. Resolves when the processes know it. */
+  async retire(): Promise<void> {
+    this.#options.edge.handover.detachSockets();
+    this.#isStopping = true;
+    await Promise.all([...this.#watched.values(), ...this.#leaving].map(leave));
   }
 
   #supervise(served: ServedProcess, number: number): Promise<void> {
@@ -95,11 +170,16 @@ export class Supervisor {
       first: served.first,
       startAgain: async () => {
         const clockSteps = this.#clockSteps;
-        const again = await served.startAgain();
-        await watch(again, clockSteps);
-        this.#wakeObjects();
-        return again;
+        try {
+          const again = await served.startAgain();
+          await watch(again, clockSteps);
+          this.#wakeObjects();
+          return again;
+        } finally {
+          if (number === 0) this.#onFirstStarted();
+        }
       },
+      wasHandedOver: async () => (await this.#handover?.ended.then(() => true)) ?? false,
       onExit: (reason) => {
         if (this.#watched.delete(number) && !this.#isStopping)
           events.post('process-crashed', name, { reason });
@@ -117,7 +197,7 @@ export class Supervisor {
   }
 
   #check(): void {
-    if (this.#isStopping) return;
+    if (this.#isStopping || this.#handover !== null) return;
     const { events, notify } = this.#options;
     void this.#handleDamagedFiles();
     this.#checkClock();
@@ -194,7 +274,14 @@ export class Supervisor {
   }
 }
 
-function end({ heartbeat, workerd }: Watched, how: 'drain' | 'stop'): Promise<void> {
-  heartbeat.announceDrain();
+/** Drains a process whose sockets others serve. Clients are told to reconnect only when that cannot lead back to it. */
+async function leave({ heartbeat, workerd }: Draining): Promise<void> {
+  void workerd.drain();
+  await within(workerd.stoppedAccepting(), SIGNAL_TIMEOUT_MS);
+  await within(heartbeat.announceDrain(), BRIEF_MS);
+}
+
+function end({ heartbeat, workerd }: Draining, how: 'drain' | 'stop'): Promise<void> {
+  void heartbeat.announceDrain();
   return workerd[how]();
 }

@@ -1,6 +1,6 @@
 // Locates the product: in this repository, or in an installed package, which has built programs instead of the sources
 // and into which nothing is written.
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const isPackage = import.meta.url.endsWith('.js');
@@ -14,6 +14,10 @@ export const programFile = (source: string): string =>
 
 /** Where relative paths start. npm runs the scripts of a clone in the clone, wherever it was called. */
 export const callersFolder = (): string => (isPackage ? undefined : process.env.INIT_CWD) ?? process.cwd();
+
+/** `flag`: the value of `--state`. */
+export const stateFolderOf = (flag?: string | null): string =>
+  resolve(callersFolder(), flag ?? join(isPackage ? '.' : repository, '.roundel/state'));
 
 /** How people call the command line. */
 export const ROUNDEL = isPackage ? 'npx roundel' : 'npm run -s roundel --';

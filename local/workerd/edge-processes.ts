@@ -8,11 +8,17 @@ import type { ProcessScripts } from '../bundle/build-scripts.ts';
 import { processScripts } from '../bundle/find-bundle.ts';
 import { overwriteFile } from '../support/overwrite-file.ts';
 import { bracketed } from './call-edge.ts';
+import { keptFiles } from './kept-files.ts';
 import type { MultiProcessConfig } from './multi-process-config.ts';
 import { type RunningWorkerd, runWorkerd } from './run-workerd.ts';
-import { openExclusiveSockets, openSharedSockets, type SharedSocket } from './shared-port.ts';
+import {
+  openExclusiveSockets,
+  openSharedSockets,
+  replaceUnixSocket,
+  type SharedSocket,
+} from './shared-port.ts';
 import type { StateFolder } from './state-folder.ts';
-import { REDIS_SOCKET, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
+import { redisSocketName, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
 
 /** "objects": has the objects and serves no clients. "edge": the reverse. */
 export type ProcessRole = 'both' | 'objects' | 'edge';
@@ -27,6 +33,17 @@ export function rolesOf(processes: number): readonly ProcessRole[] {
   return ['objects', ...Array.from({ length: processes - 1 }, (): ProcessRole => 'edge')];
 }
 
+/** The listening sockets of a process, by their names in its configuration. */
+export type Sockets = Readonly<Record<string, SharedSocket>>;
+
+/** For a server that can be restarted. The processes of two supervisors then run side by side for a while. */
+export interface Generation {
+  readonly number: number;
+  readonly socketFolder: string;
+  /** What the previous supervisor has handed over, by process. */
+  readonly inherited?: ReadonlyMap<number, Sockets> | undefined;
+}
+
 export interface ProcessesInput {
   readonly roles: readonly ProcessRole[];
   readonly state: StateFolder;
@@ -35,18 +52,24 @@ export interface ProcessesInput {
   readonly ports: readonly number[];
   readonly redisPort: number | undefined;
   readonly environment: Readonly<Record<string, string>>;
-  readonly config: Omit<WorkerdConfigInput, 'addresses' | 'redisAddress' | 'configFolder' | 'multiProcess'>;
+  readonly config: Omit<WorkerdConfigInput, 'addresses' | 'configFolder'>;
+  readonly generation?: Generation | undefined;
   readonly onLine: (line: string) => void;
 }
 
 /** The file name is stable, so that a socket left in the state directory by any release is removed. */
 const GATEWAY_SOCKET = 'door';
+const GATEWAY = 'gateway';
 
 export class EdgeProcesses {
   readonly #input: ProcessesInput;
   readonly #folder: string | null;
   readonly #running: (RunningWorkerd | undefined)[] = [];
   readonly #starting = new Set<Promise<RunningWorkerd>>();
+  readonly #sockets = new Map<number, Sockets>();
+  /** Sockets that listen already, for the next start of each process. */
+  readonly #kept: Map<number, Sockets>;
+  readonly #sourceOf: WorkerdConfigInput['sourceOf'];
   /** The sockets of the process that was the first to open the shared port. */
   #firstSockets: Promise<readonly SharedSocket[]> | null = null;
   #scripts: Promise<ProcessScripts> | undefined;
@@ -54,9 +77,10 @@ export class EdgeProcesses {
   #redisPort: number | undefined;
 
   static async create(input: ProcessesInput): Promise<EdgeProcesses> {
+    const { generation, roles, state } = input;
     return new EdgeProcesses(
       input,
-      input.roles.length > 1 ? await socketFolder(input.state.path, GATEWAY_SOCKET) : null,
+      generation?.socketFolder ?? (roles.length > 1 ? await socketFolder(state.path, GATEWAY_SOCKET) : null),
     );
   }
 
@@ -65,6 +89,9 @@ export class EdgeProcesses {
     this.#folder = folder;
     this.#ports = input.ports;
     this.#redisPort = input.redisPort;
+    const { generation } = input;
+    this.#kept = new Map(generation?.inherited);
+    this.#sourceOf = generation && keptFiles((name) => pathOf(generation, name));
   }
 
   get ports(): readonly number[] {
@@ -75,9 +102,10 @@ export class EdgeProcesses {
     return this.#redisPort ?? null;
   }
 
-  /** The path of the Unix socket that reaches only this process; null if there is only one process. */
+  /** The path of the Unix socket that reaches only this process; null if nothing needs one. */
   ownSocket(process: number): string | null {
-    return this.#folder === null ? null : join(this.#folder, `${process}`);
+    const { generation } = this.#input;
+    return generation ? pathOf(generation, `${process}`) : this.#folder && join(this.#folder, `${process}`);
   }
 
   /**
@@ -99,52 +127,97 @@ export class EdgeProcesses {
     const role = roles[process] ?? 'edge';
     const isPrivate = role === 'objects';
     const addressOf = (port: number) => `${bracketed(host)}:${port}`;
-    const isPortShared = !isPrivate && roles.filter((other) => other !== 'objects').length > 1;
-    const hasRedis = process === 0 && this.#redisPort !== undefined;
     const configFile = process === 0 ? state.configFile : `${state.configFile}.${process}`;
     this.#scripts ??= processScripts(config.bundle);
     const scripts = await this.#scripts;
-    const multiProcess = this.#multiProcessConfig(process, role, scripts);
-    let shared: readonly SharedSocket[] = [];
-    const redis = hasRedis ? await this.#openRedisSocket() : undefined;
+    const sockets: Record<string, SharedSocket> = { ...this.#kept.get(process) };
+    const addressesOf = (prefix: string) =>
+      Object.entries(sockets).flatMap(([name, { port }]) => (name.startsWith(prefix) ? addressOf(port) : []));
     try {
-      if (isPortShared) shared = await this.#openSockets();
-      // Opened here too, since a drain needs them.
-      else if (!isPrivate && this.#ports.length === 1)
-        shared = await openExclusiveSockets(host, this.#ports[0] ?? 0);
+      if (!this.#kept.delete(process)) await this.#open(process, sockets);
+      this.#removeSockets(process, !(GATEWAY in sockets));
       overwriteFile(
         configFile,
         workerdConfig({
           ...config,
           addresses: this.#ports.map(addressOf),
-          otherAddresses: shared.slice(1).map(({ port }) => addressOf(port)),
-          redisAddress: hasRedis ? addressOf(this.#redisPort ?? 0) : undefined,
+          otherAddresses: addressesOf(socketName(0)).slice(1),
+          redisAddresses: addressesOf(redisSocketName()),
           configFolder: state.path,
+          sourceOf: this.#sourceOf,
           connections: isPrivate ? undefined : scripts.connections,
-          multiProcess,
+          multiProcess: this.#multiProcessConfig(process, role, scripts),
         }),
       );
     } catch (error) {
-      for (const socket of [...shared, redis]) void socket?.close();
+      close(sockets);
       throw error;
     }
+    const edges = isPrivate ? 0 : this.#ports.length;
     const running = await runWorkerd({
       lockFd: state.lockFd,
       configFile,
-      edges: isPrivate ? 0 : this.#ports.length,
-      inherited: {
-        ...Object.fromEntries(shared.map((socket, i) => [socketName(0, i), socket])),
-        ...(redis && { [REDIS_SOCKET]: redis }),
-      },
-      hasRedis,
+      edges,
+      inherited: sockets,
       environment,
       onLine,
     });
+    // A drain refuses only clients.
+    void sockets[GATEWAY]?.close();
     this.#running[process] = running;
-    if (!isPrivate) this.#ports = isPortShared ? [shared[0]?.port ?? 0] : running.ports;
-    if (hasRedis) this.#redisPort = running.redisPort ?? undefined;
+    this.#sockets.set(process, sockets);
+    if (!isPrivate) this.#ports = running.ports;
+    this.#redisPort = running.redisPort ?? this.#redisPort;
     state.recordWorkerds(this.#running.flatMap((one) => one?.pid ?? []));
     return running;
+  }
+
+  /** Opened here rather than by workerd, since a drain and a restart need them. */
+  async #open(process: number, sockets: Record<string, SharedSocket>): Promise<void> {
+    const { roles, host } = this.#input;
+    const add = (nameOf: (address: number) => string, opened: readonly SharedSocket[]) => {
+      for (const [i, socket] of opened.entries()) sockets[nameOf(i)] = socket;
+    };
+    if (process === 0 && this.#redisPort !== undefined)
+      add(redisSocketName, await openExclusiveSockets(host, this.#redisPort));
+    if (roles[process] === 'objects' || this.#ports.length > 1) return;
+    const isShared = roles.filter((role) => role !== 'objects').length > 1;
+    add(
+      (i) => socketName(0, i),
+      await (isShared ? this.#openShared() : openExclusiveSockets(host, this.#ports[0] ?? 0)),
+    );
+  }
+
+  /** Returns the number of a further process without objects, which is to listen on the sockets of the first. */
+  async addStandIn(): Promise<number> {
+    const process = this.#running.length;
+    this.#kept.set(process, await copyOf(this.#sockets.get(0)));
+    return process;
+  }
+
+  /**
+   * Detaches the sockets of the first process, so that they outlive it. New calls to its objects wait for the process
+   * that gets the sockets next.
+   */
+  async keepFirstSockets(): Promise<void> {
+    const own = this.#sockets.get(0);
+    const gateway = await replaceUnixSocket(join(this.#folder ?? '', GATEWAY_SOCKET));
+    this.#kept.set(0, { ...(await copyOf(own)), [GATEWAY]: gateway });
+    close(own);
+  }
+
+  /** Leaves out a process that has crashed. */
+  async copySockets(): Promise<Map<number, Sockets>> {
+    const copies = new Map<number, Sockets>();
+    for (const process of this.#input.roles.keys())
+      copies.set(process, await copyOf(this.#kept.get(process) ?? this.#sockets.get(process)));
+    return copies;
+  }
+
+  /** Leaves the sockets to the other processes that have them: a drain then refuses no connection. Default: of all. */
+  detachSockets(process?: number): void {
+    for (const [number, sockets] of [...this.#sockets, ...this.#kept])
+      if ((process ?? number) === number) close(sockets);
   }
 
   /** Those without objects first, since they call the others. */
@@ -160,17 +233,10 @@ export class EdgeProcesses {
     await Promise.all([...this.#running.keys()].map((process) => this.#end(process, 'kill9')));
   }
 
-  /** None for a host with several addresses: only workerd can join those into one socket of its configuration. */
-  async #openRedisSocket(): Promise<SharedSocket | undefined> {
-    const sockets = await openExclusiveSockets(this.#input.host, this.#redisPort ?? 0);
-    if (sockets.length === 1) return sockets[0];
-    await Promise.all(sockets.map((socket) => socket.close()));
-    return undefined;
-  }
-
-  /** The first call checks whether the port is free. */
-  async #openSockets(): Promise<readonly SharedSocket[]> {
-    const { host } = this.#input;
+  /** The first call checks whether the port is free, unless an earlier supervisor has it. */
+  async #openShared(): Promise<readonly SharedSocket[]> {
+    const { host, generation } = this.#input;
+    if (generation?.inherited) return openSharedSockets(host, this.#ports[0] ?? 0, false);
     if (this.#firstSockets === null) {
       this.#firstSockets = openSharedSockets(host, this.#ports[0] ?? 0, true);
       return this.#firstSockets;
@@ -181,15 +247,15 @@ export class EdgeProcesses {
 
   async #end(process: number, how: 'stop' | 'kill9'): Promise<void> {
     await this.#running[process]?.[how]();
-    // At once, since the process may start again while others end.
-    this.#removeSockets(process);
+    // At once, since the process may start again while others end. The gateway may be another supervisor's.
+    this.#removeSockets(process, !this.#input.generation);
   }
 
   /** workerd does not replace what an earlier one left, and copies of the state folder should hold nothing but files. */
-  #removeSockets(process: number): void {
+  #removeSockets(process: number, withGateway: boolean): void {
     if (this.#folder === null) return;
-    const names = process === 0 ? ['0', GATEWAY_SOCKET] : [`${process}`];
-    for (const name of names) rmSync(join(this.#folder, name), { force: true });
+    rmSync(this.ownSocket(process) ?? '', { force: true });
+    if (process === 0 && withGateway) rmSync(join(this.#folder, GATEWAY_SOCKET), { force: true });
   }
 
   #multiProcessConfig(
@@ -199,10 +265,11 @@ export class EdgeProcesses {
   ): MultiProcessConfig | undefined {
     const ownSocket = this.ownSocket(process);
     if (this.#folder === null || ownSocket === null) return undefined;
-    this.#removeSockets(process);
     const { roles } = this.#input;
     const serving = [...roles.keys()].filter((number) => roles[number] !== 'objects');
-    const index = serving.indexOf(process);
+    // A stand-in has the place of the first.
+    const place = process < roles.length ? process : 0;
+    const index = serving.indexOf(place);
     return {
       scripts,
       gateway: join(this.#folder, GATEWAY_SOCKET),
@@ -210,9 +277,22 @@ export class EdgeProcesses {
       isPrivate: role === 'objects',
       part: index === -1 || serving.length === 1 ? null : { index, of: serving.length },
       ownSocket,
-      otherSockets: serving.flatMap((other) => (other === process ? [] : (this.ownSocket(other) ?? []))),
+      otherSockets: serving.flatMap((other) => (other === place ? [] : (this.ownSocket(other) ?? []))),
     };
   }
+}
+
+export const pathOf = ({ socketFolder, number }: Generation, name: string): string =>
+  join(socketFolder, `${name}.${number}`);
+
+function close(sockets: Sockets = {}): void {
+  for (const socket of Object.values(sockets)) void socket.close();
+}
+
+async function copyOf(sockets: Sockets = {}): Promise<Sockets> {
+  const copies: Record<string, SharedSocket> = {};
+  for (const [name, socket] of Object.entries(sockets)) if (socket.isOpen) copies[name] = await socket.copy();
+  return copies;
 }
 
 /** Paths of Unix sockets end there on some systems. */
@@ -224,10 +304,13 @@ const PATH_MAX = 103;
  */
 export async function socketFolder(statePath: string, longest: string): Promise<string> {
   const usual = join(statePath, 'sockets');
-  mkdirSync(usual, { recursive: true, mode: 0o700 });
-  chmodSync(usual, 0o700);
-  if (Buffer.byteLength(join(usual, longest)) <= PATH_MAX && (await canListen(join(usual, longest)))) {
-    return usual;
+  try {
+    mkdirSync(usual, { recursive: true, mode: 0o700 });
+    chmodSync(usual, 0o700);
+    const path = join(usual, longest);
+    if (Buffer.byteLength(path) <= PATH_MAX && (await canListen(path))) return usual;
+  } catch {
+    // The disk may be full.
   }
   rmSync(usual, { recursive: true, force: true });
   const other = mkdtempSync(join(tmpdir(), 'roundel-'));

@@ -62,14 +62,26 @@ let lastTurn: Promise<unknown> = Promise.resolve();
  * Node server cannot stop accepting without closing, whereas a socket that arrives from another process is idle. So the
  * socket is sent to the guard and back.
  */
-export function withoutAccepting(listen: () => Promise<Server>): Promise<SocketHandle> {
+export const withoutAccepting = (listen: () => Promise<Server>): Promise<SocketHandle> =>
+  inTurn(async () => {
+    const server = await listen();
+    return sendAndReceive((server as unknown as { readonly _handle: SocketHandle })._handle, () =>
+      server.close(),
+    );
+  });
+
+/** Another descriptor of the same socket, which Node has no call for. */
+export const duplicate = (handle: SocketHandle): Promise<SocketHandle> =>
+  inTurn(() => sendAndReceive(handle));
+
+function inTurn(work: () => Promise<SocketHandle>): Promise<SocketHandle> {
   // One at a time: Node would delay a second socket until the first has arrived, and its server would accept meanwhile.
-  const turn = lastTurn.then(async () => sendAndReceive(await listen()));
+  const turn = lastTurn.then(work);
   lastTurn = turn.catch(() => {});
   return turn;
 }
 
-function sendAndReceive(server: Server): Promise<SocketHandle> {
+function sendAndReceive(sent: SocketHandle, onSent = () => {}): Promise<SocketHandle> {
   const child = startGuard();
   return new Promise((resolve, reject) => {
     const settle = (_message?: unknown, handle?: unknown) => {
@@ -79,9 +91,8 @@ function sendAndReceive(server: Server): Promise<SocketHandle> {
     };
     const fail = () => settle();
     child.on('message', settle).on('exit', fail).on('error', fail).ref();
-    const { _handle: handle } = server as unknown as { readonly _handle: SendHandle };
     // Without descriptors left, the guard has no channel, and reports an error.
-    if (child.connected) child.send('socket', handle, () => server.close());
-    else server.close();
+    if (child.connected) child.send('socket', sent as unknown as SendHandle, onSent);
+    else onSent();
   });
 }

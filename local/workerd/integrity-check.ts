@@ -5,7 +5,7 @@ import { copyFileSync, existsSync, linkSync, mkdirSync, rmSync, writeFileSync } 
 import { join } from 'node:path';
 import { CORRUPTION } from '../../core/events/corruption-line.ts';
 import { text } from './capnp-text.ts';
-import { workerdPath } from './run-workerd.ts';
+import { STDERR_FD, workerdPath } from './run-workerd.ts';
 import type { StateFolder } from './state-folder.ts';
 import { objectId, uniqueKeyOf } from './stored-objects.ts';
 
@@ -97,7 +97,7 @@ const config :Workerd.Config = (services = [
 /** Resolves with its stderr. It holds the state folder's lock, in case it outlives the starter. */
 function runTest(configFile: string, lockFd: number | null): Promise<string> {
   const child = spawn(workerdPath, ['test', configFile], {
-    stdio: ['ignore', 'ignore', 'pipe', lockFd ?? 'ignore'],
+    stdio: ['ignore', 'ignore', 'pipe', lockFd ?? 'ignore', STDERR_FD],
   });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);

@@ -1,7 +1,7 @@
 // Inspects other processes by PID (command line, parent, CPU activity), to detect hung and orphaned ones. It reads
 // /proc on Linux, and runs ps elsewhere.
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 /** Command line of a running process; null when there is none (a zombie counts as none). */
 export function commandOf(pid: number): string | null {
@@ -37,6 +37,27 @@ export function activityOf(pid: number): Activity | null {
   }
   const stat = statOf(pid);
   return stat && { isActive: stat[0] === 'R' || stat[0] === 'D', cpuTime: `${stat[11]} ${stat[12]}` };
+}
+
+/** Returns a function that tells whether the process still has a copy of one of our descriptors. Without /proc, it has. */
+export function watchDescriptors(pid: number, own: readonly number[]): () => boolean {
+  const linkOf = (path: string) => {
+    try {
+      return readlinkSync(path);
+    } catch {
+      return null;
+    }
+  };
+  try {
+    const files = own.map((fd) => readlinkSync(`/proc/self/fd/${fd}`));
+    const isCopy = (path: string) => files.includes(linkOf(path) ?? '');
+    const copies = readdirSync(`/proc/${pid}/fd`)
+      .map((fd) => `/proc/${pid}/fd/${fd}`)
+      .filter(isCopy);
+    return () => copies.some(isCopy);
+  } catch {
+    return () => true;
+  }
 }
 
 /** The fields after the name in "PID (name, which may hold anything) STATE PPID …". */

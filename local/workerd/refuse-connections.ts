@@ -14,8 +14,12 @@ export async function refuseConnections(sockets: readonly SharedSocket[], canary
   if (process.platform !== 'linux') return;
   const anyIsOpen = () => sockets.some(({ isOpen }) => isOpen);
   // workerd exits if `accept` fails, so it must have stopped calling it.
-  while (anyIsOpen() && !(await isRefused(canaryPort))) await pause(CANARY_POLL_MS);
+  await untilRefused(canaryPort, anyIsOpen);
   for (const socket of sockets) if (socket.isOpen && stopListening(socket.fd)) void socket.close();
+}
+
+export async function untilRefused(canaryPort: number, isNeeded = () => true): Promise<void> {
+  while (isNeeded() && !(await isRefused(canaryPort))) await pause(CANARY_POLL_MS);
 }
 
 /**

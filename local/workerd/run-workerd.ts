@@ -7,9 +7,10 @@ import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { isCorruptionLine } from '../../core/events/corruption-line.ts';
 import { exitReason } from './exit-reason.ts';
 import { guardWorkerd } from './guard.ts';
-import { refuseConnections } from './refuse-connections.ts';
+import { watchDescriptors } from './process-table.ts';
+import { refuseConnections, untilRefused } from './refuse-connections.ts';
 import type { SharedSocket } from './shared-port.ts';
-import { CANARY_SOCKET, REDIS_SOCKET, socketName } from './workerd-config.ts';
+import { CANARY_SOCKET, redisSocketName, socketName } from './workerd-config.ts';
 
 export interface RunningWorkerd {
   readonly pid: number;
@@ -21,6 +22,10 @@ export interface RunningWorkerd {
   readonly exited: Promise<string>;
   /** Refuses new connections and closes idle ones; resolves when its last request has finished. */
   drain(): Promise<void>;
+  /** Resolves when a drain has begun. A busy workerd takes a while to notice the signal. */
+  stoppedAccepting(): Promise<void>;
+  /** False once a drain has ended the last connection of its clients. Only Linux shows that. */
+  hasClients(): boolean;
   /** Sends SIGTERM, and SIGKILL after a second. Its storage survives both. */
   stop(): Promise<void>;
   /** SIGKILL, as a crash of the machine would end it. */
@@ -35,7 +40,6 @@ export interface RunOptions {
   readonly inherited?: Readonly<Record<string, SharedSocket>>;
   /** The state directory's lock, which must last as long as any workerd uses the directory. */
   readonly lockFd?: number | null;
-  readonly hasRedis?: boolean;
   readonly environment: Readonly<Record<string, string>>;
   /** Lines that workerd writes, warnings and the Worker's console included. */
   readonly onLine: (line: string) => void;
@@ -53,6 +57,8 @@ const IGNORING_SIGNALS = existsSync('/bin/sh')
   : [];
 
 const CONTROL_FD = 3;
+/** Each workerd holds the stderr of its supervisor, whose end thus shows that all have exited (first-process.ts). */
+export const STDERR_FD = 2;
 const STOP_TIMEOUT_MS = 1_000;
 const OUTPUT_CHARACTERS_MAX = 4_000;
 const OUTPUT_LINES_MAX = 100;
@@ -63,7 +69,6 @@ export async function runWorkerd({
   edges,
   inherited = {},
   lockFd = null,
-  hasRedis = false,
   environment,
   onLine,
 }: RunOptions): Promise<RunningWorkerd> {
@@ -73,7 +78,15 @@ export async function runWorkerd({
   const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
   const [program = workerdPath, ...rest] = [...IGNORING_SIGNALS, workerdPath, ...args];
   const child = spawn(program, rest, {
-    stdio: ['ignore', 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore'],
+    stdio: [
+      'ignore',
+      'pipe',
+      'pipe',
+      'pipe',
+      ...handed.map(([, { fd }]) => fd),
+      lockFd ?? 'ignore',
+      STDERR_FD,
+    ],
     env: { ...process.env, ...environment },
   });
   guardWorkerd(child);
@@ -99,9 +112,10 @@ export async function runWorkerd({
     child.on('close', (code, signal) => resolve(exitReason(code, signal, output)));
   });
 
+  const hasRedis = redisSocketName() in inherited;
   const names = Array.from({ length: edges }, (_, edge) => socketName(edge));
   const listening = await Promise.race([
-    portsOf(child, [...names, CANARY_SOCKET, ...(hasRedis ? [REDIS_SOCKET] : [])]),
+    portsOf(child, [...names, CANARY_SOCKET, ...(hasRedis ? [redisSocketName()] : [])]),
     exited,
   ]);
   if (typeof listening === 'string') {
@@ -109,6 +123,11 @@ export async function runWorkerd({
     const text = child.signalCode === null ? output.join('\n').slice(-OUTPUT_CHARACTERS_MAX).trim() : '';
     throw new Error(text || listening);
   }
+  // workerd closes a listener with its last connection.
+  const hasClients = watchDescriptors(
+    child.pid ?? 0,
+    handed.flatMap(([, { fd, port }]) => (port === 0 ? [] : fd)),
+  );
   const end = async (signal: NodeJS.Signals) => {
     child.kill(signal);
     await exited;
@@ -122,6 +141,8 @@ export async function runWorkerd({
       void refuseConnections(Object.values(inherited), listening[edges] ?? 0);
       return end('SIGTERM');
     },
+    stoppedAccepting: () => untilRefused(listening[edges] ?? 0),
+    hasClients,
     async stop() {
       const killTimer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
       await end('SIGTERM');

@@ -1,5 +1,6 @@
 // Starts the product on plain workerd over a state folder: bundle, configuration, processes, readiness. `npm start` and
 // the end-to-end tests share it.
+import { existsSync, statSync } from 'node:fs';
 import type { RequestOptions } from 'node:http';
 import { NO_MAP } from '../../core/directory/refusals.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
@@ -17,7 +18,7 @@ import {
   startTimeoutMs,
 } from './call-edge.ts';
 import { DamagedFiles } from './damaged-files.ts';
-import { EdgeProcesses, type ProcessRole } from './edge-processes.ts';
+import { EdgeProcesses, type Generation, type ProcessRole } from './edge-processes.ts';
 import { startLogService } from './log-service.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
 import { startSliceKeeper } from './slice-keeper.ts';
@@ -49,8 +50,9 @@ export interface ServeOptions {
   readonly network?: WorkerdConfigInput['network'];
   readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
   readonly diskAddress?: WorkerdConfigInput['diskAddress'];
-  readonly onBuild?: () => void;
-  readonly onLine?: (line: string) => void;
+  readonly generation?: Generation;
+  readonly onBuild?: (() => void) | undefined;
+  readonly onLine?: ((line: string) => void) | undefined;
 }
 
 export interface ServedEdge {
@@ -68,13 +70,18 @@ export interface ServedEdge {
   readonly processes: readonly ServedProcess[];
   readonly control: Control;
   readonly files: DamagedFiles;
+  /** These need a `generation`. */
+  readonly handover: Pick<EdgeProcesses, 'keepFirstSockets' | 'copySockets' | 'detachSockets'> & {
+    /** Starts a process that serves the clients of the first, without its objects. */
+    startStandIn(): Promise<ServedProcess & { readonly number: number }>;
+  };
   /** The size of the slices on disk. */
   sliceBytes(): number;
 }
 
 export interface ServedProcess {
   readonly first: RunningWorkerd;
-  /** Unix socket that leads to no other process; null if there is only one process. */
+  /** Unix socket that leads to no other process; null for a single process without a `generation`. */
   readonly ownSocket: string | null;
   /** Where its heartbeats go. They need the variable ROUNDEL_HEARTBEAT_KEY. */
   readonly heartbeat: RequestOptions;
@@ -110,7 +117,8 @@ export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
       if (prepare) await runPrepare(bundle, options, files, isLast, prepare);
       return await startProcesses(bundle, options, files, isLast);
     } catch (error) {
-      if (isLast || !files.hasSuspects) throw error;
+      // A failed start has closed the sockets that it inherited.
+      if (isLast || !files.hasSuspects || options.generation?.inherited) throw error;
     }
   }
 }
@@ -148,7 +156,7 @@ async function startProcesses(
   files: DamagedFiles,
   ignoresSuspects: boolean,
 ): Promise<ServedEdge> {
-  const { state, host, roles = ['both'], onLine = () => {} } = options;
+  const { state, host, generation, roles = ['both'], onLine = () => {} } = options;
   const variables: ServeOptions['variables'] = {
     ...options.variables,
     ROUNDEL_ONE_RELEASE: 'yes',
@@ -176,6 +184,7 @@ async function startProcesses(
     ports: options.ports,
     redisPort: options.redisPort,
     environment: variables,
+    generation,
     config: {
       bundle,
       wrangler: { ...wrangler, compatibilityFlags },
@@ -194,10 +203,16 @@ async function startProcesses(
   });
   const prefix = variables.ROUNDEL_PREFIX || '/_roundel';
   const adminHost = variables.ROUNDEL_ADMIN_HOST;
-  const control: Control = (path, call = {}) =>
+  const hasSockets = generation ? identityCheck(generation.socketFolder) : () => true;
+  // The port may lead to a hung process, or to one of another supervisor. But a removed state directory leaves no other way.
+  const control: Control = (
+    path,
+    { socketPath = (generation && processes.ownSocket(0)) ?? '', ...call } = {},
+  ) =>
     callEdge({
       host: reachable(host),
       port: processes.ports[0] ?? 0,
+      ...(socketPath && hasSockets() && { socketPath }),
       ...call,
       path: prefix + path,
       headers: {
@@ -207,7 +222,11 @@ async function startProcesses(
       },
     });
   const heartbeatTo = (socketPath: string | null): RequestOptions => ({
-    ...(socketPath === null ? { host: reachable(host), port: processes.ports[0] } : { socketPath }),
+    host: reachable(host),
+    port: processes.ports[0],
+    get socketPath() {
+      return socketPath && hasSockets() ? socketPath : undefined;
+    },
     path: `${prefix}/heartbeat`,
     headers: { Host: adminHost || 'localhost', 'Roundel-Heartbeat': variables.ROUNDEL_HEARTBEAT_KEY ?? '' },
   });
@@ -231,9 +250,20 @@ async function startProcesses(
     }
     return running;
   };
+  const served = (running: RunningWorkerd, number: number): ServedProcess => ({
+    first: running,
+    ownSocket: processes.ownSocket(number),
+    heartbeat: heartbeatTo(processes.ownSocket(number)),
+    startAgain: async () => {
+      if (number === 0) await files.check();
+      return start(number);
+    },
+  });
   try {
-    // At once: those that call the objects of the first are ready when it is.
-    const [first, ...others] = await Promise.all([start(0), ...roles.slice(1).map((_, i) => start(i + 1))]);
+    const objects = start(0);
+    // Those that call the objects are ready when they are. In a restart, they must not take connections before.
+    if (generation?.inherited) await objects;
+    const [first, ...others] = await Promise.all([objects, ...roles.slice(1).map((_, i) => start(i + 1))]);
     onReady(control);
     return {
       ports: processes.ports,
@@ -245,15 +275,16 @@ async function startProcesses(
         stop: () => processes.stop().finally(closeServices),
         kill9: () => processes.kill9().finally(closeServices),
       },
-      processes: [first, ...others].map((running, number) => ({
-        first: running,
-        ownSocket: processes.ownSocket(number),
-        heartbeat: heartbeatTo(processes.ownSocket(number)),
-        startAgain: async () => {
-          if (number === 0) await files.check();
-          return start(number);
+      processes: [first, ...others].map(served),
+      handover: {
+        keepFirstSockets: () => processes.keepFirstSockets(),
+        copySockets: () => processes.copySockets(),
+        detachSockets: (number) => processes.detachSockets(number),
+        async startStandIn() {
+          const number = await processes.addStandIn();
+          return { ...served(await start(number), number), number };
         },
-      })),
+      },
       control,
       files,
       sliceBytes: slices.storedBytes,
@@ -263,6 +294,13 @@ async function startProcesses(
     closeServices();
     throw error;
   }
+}
+
+/** Returns a check of whether the path still leads to the same folder. */
+function identityCheck(folder: string): () => boolean {
+  const inode = () => existsSync(folder) && statSync(folder, { throwIfNoEntry: false })?.ino;
+  const first = inode();
+  return () => inode() === first;
 }
 
 async function untilReady(

@@ -1,8 +1,10 @@
 // Lets several workerd processes listen on one port with SO_REUSEPORT: each has a socket of its own there, and the
 // kernel gives every new connection to one of them. Only Node can open such sockets; workerd inherits them.
 import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { renameSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server } from 'node:net';
-import { type SocketHandle, withoutAccepting } from './guard.ts';
+import { duplicate, type SocketHandle, withoutAccepting } from './guard.ts';
 
 /** The kernel caps it at its own maximum. Node's default of 511 drops connections in a spike. */
 const BACKLOG = 65_535;
@@ -11,6 +13,7 @@ const BACKLOG = 65_535;
 export class SharedSocket {
   readonly port: number;
   readonly fd: number;
+  readonly handle: SocketHandle;
   #owner: Pick<SocketHandle, 'close'>;
   #isResetting = false;
   #closed: Promise<void> | null = null;
@@ -18,11 +21,17 @@ export class SharedSocket {
   constructor(port: number, handle: SocketHandle) {
     this.port = port;
     this.fd = handle.fd;
+    this.handle = handle;
     this.#owner = handle;
   }
 
   get isOpen(): boolean {
     return this.#closed === null;
+  }
+
+  /** The socket listens until all its copies are closed. */
+  async copy(): Promise<SharedSocket> {
+    return new SharedSocket(this.port, await duplicate(this.handle));
   }
 
   /** Accepts connections until `close`, and resets them. */
@@ -53,6 +62,18 @@ export const openSharedSockets = (host: string, port: number, isFirst: boolean) 
 /** Like `openSharedSockets`, for a port that only one process listens on. Works on every system. */
 export const openExclusiveSockets = (host: string, port: number) =>
   openAll(host, port, { reusePort: false, isFirst: false });
+
+/** Takes the path of a Unix socket at once: no connection in between is refused. */
+export async function replaceUnixSocket(path: string): Promise<SharedSocket> {
+  const handle = await withoutAccepting(async () => {
+    const server = createServer((connection) => connection.destroy()).listen(`${path}.next`);
+    await once(server, 'listening');
+    // Closing the server removes the path that it was opened with.
+    renameSync(`${path}.next`, path);
+    return server;
+  });
+  return new SharedSocket(0, handle);
+}
 
 async function openAll(
   host: string,

@@ -52,23 +52,29 @@ interface PidFile {
 const HANDOVER_MS = 5_000;
 const HANDOVER_POLL_MS = 50;
 
-/** Throws a StartError when the folder cannot be written or another run is using it. */
+/**
+ * Throws a StartError when the folder cannot be written or another run is using it. With `parent`, it stays locked by
+ * the parent process, and in that one's name.
+ */
 export async function openStateFolder(
   path: string,
   notify: (line: string) => void = () => {},
+  parent: { readonly lockFd: number | null } | null = null,
 ): Promise<StateFolder> {
   const pidFilePath = join(path, 'running.json');
   const objectsFolder = join(path, 'objects');
   const slicesFolder = join(path, 'slices');
   const configFile = join(path, 'workerd.capnp');
-  let lockFd: number | null = null;
+  let lockFd = parent?.lockFd ?? null;
+  const pid = parent ? process.ppid : process.pid;
   const unlock = () => {
     if (lockFd !== null) closeSync(lockFd);
     lockFd = null;
   };
   const writePidFile = (workerdPids: readonly number[]) => {
     const pidFile: PidFile = {
-      ...me(),
+      pid,
+      command: commandOf(pid),
       workerdPid: workerdPids[0] ?? null,
       workerdPids,
       folder: identityOf(path),
@@ -78,13 +84,13 @@ export async function openStateFolder(
   try {
     makeFolder(objectsFolder);
     makeFolder(slicesFolder);
-    const lock = await acquire(pidFilePath, configFile);
-    if (lock.type === 'locked') lockFd = lock.fd;
-    else
+    const lock = parent ? null : await acquire(pidFilePath, configFile);
+    if (lock?.type === 'locked') lockFd = lock.fd;
+    else if (lock)
       notify(
         `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
       );
-    writePidFile([]);
+    if (lock) writePidFile([]);
   } catch (error) {
     unlock();
     if (error instanceof StartError) throw error;
@@ -156,7 +162,6 @@ async function acquire(
   }
 }
 
-const me = () => ({ pid: process.pid, command: commandOf(process.pid) });
 const isOwner = ({ pid, command }: PidFile): boolean => command !== null && commandOf(pid) === command;
 
 /** Workerds whose starter was killed would hold the port and the storage. They are ours if they run our configuration. */

@@ -29,14 +29,16 @@ export interface WorkerdConfigInput {
   readonly addresses: readonly string[];
   /** Where the first edge listens besides. */
   readonly otherAddresses?: readonly string[];
-  /** Where Redis clients connect; none without it. */
-  readonly redisAddress?: string | undefined;
+  /** Where Redis clients connect. */
+  readonly redisAddresses?: readonly string[];
   /** Absolute folder of the Durable Objects' storage. */
   readonly objectsFolder: string;
   /** Without it, large responses are not cached. */
   readonly slices?: Pick<SliceKeeper, 'folder' | 'address' | 'key'>;
   /** Folder in which the configuration will lie: module files are named relative to it. */
   readonly configFolder: string;
+  /** Where to read a file of the release from. */
+  readonly sourceOf?: ((path: string) => string) | undefined;
   /** Names of environment variables that become bindings of the same name. */
   readonly variables: readonly string[];
   /** Unix socket of `--backups` (local/backup/backup-folder.ts). */
@@ -69,7 +71,7 @@ export interface EdgeNetwork {
  */
 const V8_FLAGS = ['--heap-growing-percent=50', '--max-semi-space-size=16'];
 
-export const REDIS_SOCKET = 'redis';
+export const redisSocketName = (address = 0): string => (address === 0 ? 'redis' : `redis-${address}`);
 /** Serves nothing. With no connection to keep it open, it closes when workerd stops accepting (refuse-connections.ts). */
 export const CANARY_SOCKET = 'canary';
 /** `address`: a host may have several. */
@@ -111,11 +113,13 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     log,
     slices,
     connections,
+    sourceOf = (path) => path,
     network = (): EdgeNetwork => ({}),
   } = input;
   const hasObjects = multiProcess?.hasObjects ?? true;
+  const embedded = (path: string) => text(relative(input.configFolder, sourceOf(path)).replaceAll('\\', '/'));
   const modules = bundle.modules.map((name) => {
-    const file = text(relative(input.configFolder, `${bundle.folder}/${name}`).replaceAll('\\', '/'));
+    const file = embedded(`${bundle.folder}/${name}`);
     return `(name = ${text(name)}, ${name.endsWith('.wasm') ? 'wasm' : 'esModule'} = embed ${file})`;
   });
   const namespaces = wrangler.durableObjects.map(
@@ -165,14 +169,10 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     `(name = ${text(socketName(edge))}, worker = ${worker(edge)})`,
     ...(network(edge).services ?? []),
   ]);
-  const echoFile = relative(input.configFolder, join(repository, 'worker/processes/byte-echo.ts')).replaceAll(
-    '\\',
-    '/',
-  );
   const echo = `(name = "byte-echo", worker = (
       compatibilityDate = ${text(wrangler.compatibilityDate)},
       compatibilityFlags = ["experimental", "typescript_strip_types"],
-      modules = [(name = "byte-echo.ts", esModule = embed ${text(echoFile)})],
+      modules = [(name = "byte-echo.ts", esModule = embed ${embedded(join(repository, 'worker/processes/byte-echo.ts'))})],
       bindings = [(name = "ITSELF", service = "byte-echo")]
     ))`;
   const socketOf = (name: string, address: string, edge: number) =>
@@ -183,9 +183,9 @@ export function workerdConfig(input: WorkerdConfigInput): string {
         ...input.addresses.map((address, edge) => socketOf(socketName(edge), address, edge)),
         ...(input.otherAddresses ?? []).map((address, i) => socketOf(socketName(0, i + 1), address, 0)),
       ];
-  if (input.redisAddress !== undefined) {
+  for (const [i, address] of (input.redisAddresses ?? []).entries()) {
     sockets.push(
-      `(name = ${text(REDIS_SOCKET)}, address = ${text(input.redisAddress)}, tcp = (), service = ${text(socketName(0))})`,
+      `(name = ${text(redisSocketName(i))}, address = ${text(address)}, tcp = (), service = ${text(socketName(0))})`,
     );
   }
   if (multiProcess) sockets.push(...multiProcessSockets(multiProcess));

@@ -256,6 +256,24 @@ describe('the roundel command', LONG_TIMEOUT, () => {
     expect(await command.ended).toBe(0);
   });
 
+  it('restarts into an upgrade, and keeps its own code while that is broken', async (test) => {
+    const command = [join(project, ROUNDEL), 'start'];
+    const { call, token, restart, workerd, events } = await startService(test, { command, env: { ...env } });
+    const file = join(installed, 'dist/worker/library.js');
+    const code = readFileSync(file, 'utf8');
+    test.onTestFinished(() => writeFileSync(file, code));
+    writeFileSync(file, 'throw new Error("a broken release");');
+    expect(await restart()).toEqual({ status: 1, stderr: expect.stringContaining('a broken release') });
+    process.kill(workerd(0), 'SIGKILL');
+    await waitUntil(async () => (await events('process-crashed')).length === 1);
+    expect((await call('/version')).body).toBe('one');
+    writeFileSync(file, code.replace('This OpenAPI document.', 'Upgraded.'));
+    expect(await restart()).toEqual({ status: 0, stderr: '' });
+    expect(
+      (await call('/_roundel/openapi.json', 'GET', '', { Authorization: `Bearer ${token}` })).body,
+    ).toContain('Upgraded.');
+  });
+
   it('serves the demo from any folder, stores its state there, and writes nothing into the package', async () => {
     const before = readdirSync(installed, { recursive: true });
     const folder = join(project, 'elsewhere');

@@ -1,6 +1,6 @@
 // The files of docs/examples/self-hosting: the unit's commands run the edge, behind a real Caddy.
 // @module-tag slow
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -9,6 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
@@ -45,7 +46,7 @@ it('systemd accepts the unit, whose stop timeout outlasts the drain', needs('sys
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'roundel.service');
   // It checks that the programs exist.
-  writeFileSync(file, UNIT.replace(PROGRAM, process.execPath).replace('/bin/kill', process.execPath));
+  writeFileSync(file, UNIT.replaceAll(PROGRAM, process.execPath));
   const { status, stderr } = spawnSync(programPath('systemd-analyze'), ['verify', file], {
     encoding: 'utf8',
   });
@@ -262,17 +263,19 @@ describe('the service behind Caddy', needs('caddy'), () => {
     await once(socket, 'close');
   });
 
-  it('reloads by ExecReload, and drains on SIGTERM without logging the token', async () => {
-    writeConfig([{ id: 'new', match: { paths: ['/new'] }, respond: { body: 'reloaded' } }]);
-    execFileSync('/bin/sh', ['-c', setting('ExecReload').replace('/bin/', '')], {
-      env: { MAINPID: `${service.pid}` },
-    });
-    await waitUntil(async () => String((await call('/new')).body) === 'reloaded');
+  it('restarts by ExecReload with new secrets, and drains on SIGTERM without logging the token', async () => {
+    writeConfig([
+      { id: 'new', match: { headers: { key: { secret: 'NEW' } } }, respond: { body: 'reloaded' } },
+    ]);
+    const [, ...args] = setting('ExecReload').replace('/var/lib', folder).split(' ');
+    const env = { PATH: process.env.PATH, ROUNDEL_ADMIN_TOKEN: TOKEN, NEW: 'secret' };
+    await promisify(execFile)(process.execPath, [join(repository, 'local/cli.ts'), ...args], { env });
+    await waitUntil(async () => String((await call('/', { key: 'secret' })).body) === 'reloaded');
 
     const slow = call('/held?type=text/plain');
     const response = await waitUntil(() => held.pop());
     service.child.kill('SIGTERM');
-    await waitUntil(() => service.stderr().includes('drain'));
+    await waitUntil(() => service.stderr().includes('second signal'));
     response.end('complete');
     expect([String((await slow).body), await service.ended]).toEqual(['complete', 0]);
     expect(service.stdout()).toContain('$ROUNDEL_ADMIN_TOKEN');

@@ -1,4 +1,6 @@
 // The start command in front of an origin whose responses the test releases, for tests of signals and host faults.
+
+import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,6 +9,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'vitest';
+import { repository } from '../../local/support/repository.ts';
 import { callEdge, clientOf } from '../../local/workerd/call-edge.ts';
 import { commandOf, parentOf } from '../../local/workerd/process-table.ts';
 import { processesOfGroup } from './processes-of-group.ts';
@@ -89,6 +92,14 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     admin,
     api,
     workerd,
+    /** Runs `roundel restart`. */
+    restart: (args: readonly string[] = [], env = {}) =>
+      new Promise<{ status: unknown; stderr: string }>((resolve) => {
+        const all = [join(repository, 'local/cli.ts'), 'restart', '--state', state, ...args];
+        execFile(process.execPath, all, { env: { ...process.env, ...env } }, (error, _, stderr) =>
+          resolve({ status: error?.code ?? 0, stderr }),
+        );
+      }),
     starter: parentOf(workerd(0)) ?? command.pid,
     redisPort: Number(/redis-cli -p (\d+)/.exec(command.stdout())?.[1]),
     /** Returns "TYPE SUBJECT" for each event whose type starts with `prefix`, sorted. */

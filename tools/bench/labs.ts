@@ -60,6 +60,7 @@ import {
   SCENARIOS,
 } from './resilience/run-resilience.ts';
 import { addResizeOptions, type ResizeFlags, resizeTable, runResize } from './resize/run-resize.ts';
+import { addRestartsOptions, type RestartsFlags, runRestarts } from './restarts/run-restarts.ts';
 import { addSoakOptions, findingsTable, runSoak, type SoakFlags } from './restarts/run-soak.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
 import { runService, serviceTable } from './startup/run-service.ts';
@@ -264,6 +265,17 @@ export const LABS: Readonly<Record<string, Lab>> = {
       tortureTable,
       torturePlots,
     ),
+  },
+  restarts: {
+    summary:
+      "failed requests and paused writes in `roundel restart` beside nginx's reload; memory with slow objects",
+    notInQuick: 'it waits for restarts',
+    addOptions: addRestartsOptions,
+    workloads: [
+      'pages, writes, downloads and WebSockets in an open loop',
+      'writes of 100 KB while the objects hardly run',
+    ],
+    run: withOutput((flags, own: RestartsFlags) => runRestarts({ ...own, ...flags }), findingsTable),
   },
   soak: {
     summary: 'growth of memory, descriptors and disk in an hour with every feature on, self-hosted',

@@ -23,6 +23,8 @@ function workerdOn(ports: readonly number[]) {
     redisPort: null,
     exited,
     drain,
+    stoppedAccepting: async () => {},
+    hasClients: () => false,
     stop: end,
     kill9: end,
   };

@@ -1,7 +1,9 @@
 // Runs the product as a user starts it, with a temporary or a given state folder. The lab talks to it only over HTTP.
 
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { repository } from '../../../local/support/repository.ts';
 import { ApiClient } from '../../../worker/api/client.ts';
@@ -23,6 +25,8 @@ export interface EdgeProcess {
   readonly api: ApiClient;
   /** Resolves when the edge uses the configuration. */
   configure(config: ConfigDocument): Promise<void>;
+  /** Runs `roundel restart`, and rejects if that fails. */
+  restart(): Promise<unknown>;
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
 
@@ -94,6 +98,11 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
         (await api.explain({ url: 'http://version.test/' })).configVersion >= version;
       await until(serves, `the edge to serve by version ${version}`);
     },
+    restart: () =>
+      promisify(execFile)(process.execPath, ['local/cli.ts', 'restart', '--state', stateDir], {
+        cwd: repository,
+        env,
+      }),
     async stop(signal = 'SIGTERM') {
       await ended(child, signal);
       if (options.stateDir === undefined) removeFolder(stateDir);

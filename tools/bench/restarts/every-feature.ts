@@ -45,7 +45,8 @@ export function everyFeature(site: string, files: string): ConfigDocument {
       { id: 'rewritten', match: { paths: ['/rewritten/*'] }, rewrite: { paths: ['/cached/0'] } },
       { id: 'rest', pool: 'web' },
     ],
-    shards: { count: 2 },
+    // The log of a cache shard grows to 64 MiB by design. That of a single one gets there in the first half hour.
+    shards: { count: 2, cache: { count: 1 } },
     // Both are smaller than what the visitors request, so that they evict.
     l1: { bytesMax: 4 * MIB },
     cache: { shardBytesMax: 2 * MIB, slicesBytesMax: FILE_BYTES - 4 * MIB },

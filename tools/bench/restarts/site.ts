@@ -9,6 +9,8 @@ import { dueTimes } from '../load/arrivals.ts';
 import { pause } from '../support/until.ts';
 
 const TIMEOUT_MS = 60_000;
+/** Longer than a restart takes. */
+const DOWNLOAD_MS = 8_000;
 
 /** From 1 to 32 KB. */
 export function pageOf(path: string): string {
@@ -16,7 +18,7 @@ export function pageOf(path: string): string {
   return digest.toString('hex').repeat(16 + 2 * (digest[0] ?? 0));
 }
 
-/** Pages below /cached have a TTL and a tag. Below /events, a page comes as an event stream. WebSockets echo. */
+/** Pages below /cached have a TTL and a tag. Below /events, a page comes as an event stream, and below /download slowly. WebSockets echo. */
 export async function startSite() {
   const server = createServer(async (request, response) => {
     const { url = '' } = request;
@@ -26,7 +28,10 @@ export async function startSite() {
       'Cache-Tag': `tag-${url.at(-1)}`,
       'Content-Type': url.startsWith('/events') ? 'text/event-stream' : 'text/plain',
     });
-    response.end(pageOf(url) + uploaded);
+    const body = pageOf(url) + uploaded;
+    if (!url.startsWith('/download')) return void response.end(body);
+    response.write(body.slice(0, 500));
+    setTimeout(() => response.end(body.slice(500)), DOWNLOAD_MS);
   });
   server.keepAliveTimeout = TIMEOUT_MS;
   const sockets = new WebSocketServer({ noServer: true });

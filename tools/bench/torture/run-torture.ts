@@ -4,6 +4,7 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { namedList, numberWithin } from '../support/list-options.ts';
 import { type BackupFigures, runBackups } from './run-backups.ts';
+import { runHandovers } from './run-handovers.ts';
 import { type ResizingFigures, runResizing } from './run-resizing.ts';
 import { runStorage, type StorageFigures } from './run-storage.ts';
 
@@ -20,6 +21,10 @@ export const SCENARIOS = [
     name: 'backups',
     summary: 'losses, shard resets, flushes, scheduled backups, resizes, kills and restores in random order',
   },
+  {
+    name: 'handovers',
+    summary: 'reads and writes; kills of the old or the new supervisor during `roundel restart`',
+  },
 ] as const;
 
 export interface TortureFlags {
@@ -30,7 +35,7 @@ export interface TortureFlags {
 
 /** It has the fields of the scenarios that ran, and the numbers of all. */
 export interface TortureReport extends LabReport<'torture'>, Partial<Omit<StorageFigures, 'numbers'>> {
-  /** In each of `storage` and `resizing`. */
+  /** In each scenario but `backups`. */
   readonly kills: number;
   readonly resizing?: Omit<ResizingFigures, 'numbers'>;
   readonly backups?: Omit<BackupFigures, 'numbers'>;
@@ -39,7 +44,7 @@ export interface TortureReport extends LabReport<'torture'>, Partial<Omit<Storag
 export function addTortureOptions(command: Command): void {
   command
     .option('--scenario <names>', 'with commas (default: all)', namedList('scenario', SCENARIOS))
-    .option('--kills <n>', 'in storage and in resizing (default: 100; --quick: 10)', (text) =>
+    .option('--kills <n>', 'in each scenario but backups (default: 100; --quick: 10)', (text) =>
       numberWithin(text, 1, 10_000, true),
     )
     // Each reset and restore uses one of a shard's generations of fencing tokens.
@@ -66,5 +71,7 @@ export async function runTorture(options: LabOptions & TortureFlags): Promise<To
     const { numbers, ...backups } = await runBackups(options, steps);
     report = { ...report, backups, numbers: withRows('backups', numbers) };
   }
+  if (runs('handovers'))
+    report = { ...report, numbers: withRows('handovers', await runHandovers(options, kills)) };
   return report;
 }

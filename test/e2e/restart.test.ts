@@ -1,0 +1,155 @@
+// `roundel restart`. The drain limit is an hour, so whatever holds up the old processes fails the test.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, type TestContext } from 'vitest';
+import { commandOf, isRunning, parentOf } from '../../local/workerd/process-table.ts';
+import { canSharePorts } from '../../local/workerd/shared-port.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { processesOfGroup } from '../support/processes-of-group.ts';
+import { isRefused, openConnection, openWebSocket, RESTART_FRAME, startService } from '../support/service.ts';
+import { waitUntil } from '../support/wait-until.ts';
+
+const ON_LINUX = onlyIf(
+  process.platform === 'linux' && (await canSharePorts()),
+  'needs Linux and shared ports',
+);
+const SLOW = { ...ON_LINUX, tags: 'slow' };
+const RESTARTED = { status: 0, stderr: '' };
+
+type Service = Awaited<ReturnType<typeof startService>>;
+
+const workerdsOf = ({ command }: Service) =>
+  processesOfGroup(command.pid).filter((pid) => commandOf(pid)?.includes('workerd serve'));
+
+/** Requests pages until the returned function is called, which gives the distinct results. */
+function visit({ call }: Service) {
+  const seen = new Set<string>();
+  let isOver = false;
+  const visitors = ['/version', '/page'].map(async (path) => {
+    while (!isOver) seen.add(await call(path).then(({ status }) => `${path} ${status}`, String));
+  });
+  return async () => {
+    isOver = true;
+    await Promise.all(visitors);
+    return [...seen].sort();
+  };
+}
+const ALL_SERVED = ['/page 200', '/version 200'];
+
+async function restartsUnderLoad(processes: number, test: TestContext) {
+  const service = await startService(test, { args: ['--processes', `${processes}`] });
+  const { command, port, redisPort, token, held, call, admin, restart } = service;
+  const visited = visit(service);
+  // The second restart is between two successors.
+  for (const version of ['two', 'three']) {
+    const old = workerdsOf(service);
+    expect((await admin(`kv/n/${version}`, 'PUT', 'before')).status).toBe(201);
+    const webSocket = await openWebSocket(port);
+    const download = call(`/held/${version}`);
+    const response = await waitUntil(() => held.shift());
+    response.write('do');
+    service.writeConfig(version);
+    const restarted = restart();
+    await waitUntil(() => webSocket.frames() === RESTART_FRAME);
+    // While the download holds an old process, nothing waits for it.
+    const redis = await openConnection(redisPort, `AUTH n ${token}\r\nGET ${version}\r\n`);
+    await waitUntil(() => redis.received().endsWith('before\r\n'));
+    expect((await admin(`kv/n/${version}`, 'PUT', 'during')).status).toBeLessThan(300);
+    if (processes > 2) await restarted;
+    response.end('ne');
+    expect(await download).toEqual({ status: 200, body: 'done' });
+    expect(await restarted).toEqual(RESTARTED);
+    await waitUntil(async () => (await call('/version')).body === version);
+    expect((await admin(`kv/n/${version}`)).body).toBe('during');
+    await waitUntil(() => !old.some(isRunning) && workerdsOf(service).length === processes);
+  }
+  expect(await visited()).toEqual(ALL_SERVED);
+  expect(await service.events('process-')).toEqual([]);
+  expect(JSON.parse(readFileSync(join(service.state, 'running.json'), 'utf8')).pid).toBe(command.pid);
+
+  service.writeConfig('four');
+  command.child.kill('SIGUSR2');
+  await waitUntil(async () => (await call('/version')).body === 'four');
+  const last = call('/held/last');
+  await waitUntil(() => held.length === 1);
+  command.child.kill('SIGTERM');
+  await waitUntil(() => isRefused(port));
+  held[0]?.end('done');
+  expect((await last).body).toBe('done');
+  expect(await command.ended).toBe(0);
+  expect(processesOfGroup(command.pid)).toEqual([]);
+  expect(readFileSync(service.accessLog, 'utf8').match(/"path":"\/held/g)).toHaveLength(3);
+}
+
+it('replaces three processes, and fails no request', ON_LINUX, (test) => restartsUnderLoad(3, test));
+
+it.for([1, 2])('does so with %i, where the objects share a process with clients', SLOW, restartsUnderLoad);
+
+it('reads .dev.vars again, and keeps the environment unless it is told to replace it', SLOW, async (test) => {
+  const { folder, configFile, call, restart } = await startService(test, { env: { FROM_ENV: 'a' } });
+  const route = (secret: string) => ({
+    id: secret,
+    match: { headers: { key: { secret } } },
+    respond: { body: secret },
+  });
+  writeFileSync(configFile, JSON.stringify({ routes: ['FROM_ENV', 'FROM_FILE'].map(route) }));
+  writeFileSync(join(folder, '.dev.vars'), 'FROM_FILE=b');
+  const matches = (key: string) => call('/', 'GET', '', { key }).then(({ body }) => body);
+  expect(await restart([], { FROM_ENV: 'c' })).toEqual(RESTARTED);
+  await waitUntil(async () => (await matches('a')) !== 'origin');
+  expect([await matches('a'), await matches('b')]).toEqual(['FROM_ENV', 'FROM_FILE']);
+  expect(await restart(['--replace-env'], { FROM_ENV: 'c' })).toEqual(RESTARTED);
+  expect(await restart()).toEqual(RESTARTED);
+  expect([await matches('c'), await matches('b')]).toEqual(['FROM_ENV', 'FROM_FILE']);
+});
+
+it.for([1, 3])(
+  'leaves %i processes serving if the new one fails, and says why',
+  SLOW,
+  async (processes, test) => {
+    const service = await startService(test, { args: ['--processes', `${processes}`] });
+    const { command, admin, restart, configFile } = service;
+    const visited = visit(service);
+    const old = workerdsOf(service);
+    writeFileSync(configFile, '{"routes":[{"id":"r","pool":"missing"}]}');
+    expect(await restart()).toEqual({
+      status: 1,
+      stderr: expect.stringMatching(/routes\[0\]\.pool.*keeps serving/),
+    });
+    expect(workerdsOf(service)).toEqual(old);
+
+    // This one dies when it has the sockets and the storage, as it starts its first workerd on them.
+    service.writeConfig('two');
+    const hook = `import cp from 'node:child_process'; import { syncBuiltinESMExports } from 'node:module';
+    const { spawn } = cp;
+    cp.spawn = (program, args, options) => {
+      if (args.join().includes('=gateway=')) throw new Error('injected');
+      return spawn(program, args, options);
+    };
+    syncBuiltinESMExports();`;
+    const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}` };
+    expect(await restart(['--replace-env'], env)).toEqual({
+      status: 1,
+      stderr: expect.stringMatching(/injected.*keeps serving/),
+    });
+    expect((await admin('kv/n/a', 'PUT', 'x')).status).toBe(201);
+    expect((await service.call('/version')).body).toBe('one');
+    await waitUntil(() => workerdsOf(service).length === processes);
+
+    expect(await restart()).toEqual(RESTARTED);
+    expect(await visited()).toEqual(ALL_SERVED);
+    // Without a supervisor, the process that was started ends too, for its service manager to start it again.
+    await waitUntil(() => workerdsOf(service).length === processes);
+    process.kill(parentOf(service.workerd(0)) ?? Number.NaN, 'SIGKILL');
+    expect(await command.ended).toBe(1);
+    expect((await restart()).stderr).toContain('no server runs');
+  },
+);
+
+it('leaves nothing running if the first process is killed afterwards', SLOW, async (test) => {
+  const { command, restart } = await startService(test);
+  const results = await Promise.all([restart(), restart()]);
+  expect(results).toContainEqual(RESTARTED);
+  command.child.kill('SIGKILL');
+  await waitUntil(() => processesOfGroup(command.pid).length === 0);
+});
