@@ -1,10 +1,13 @@
 // The limits on steps, memory and nesting for one run of a Lua script (Redis EVAL), and the counters that the
-// interpreter charges against them. Runs are synchronous and never nest, so one budget serves the isolate.
+// interpreter charges against them. Only one run executes at a time, and it swaps its counters in after each pause.
 
 /** Ends the run. Unlike a LuaError, no `pcall` catches it. */
 export class Abort extends Error {}
 
-/** A step is about one operator, variable or call. Library functions count their work in steps too. */
+/**
+ * A step is about one operator, variable or call. Library functions count their work in steps too. No operation may
+ * cost more steps than in an earlier release, or scripts that ran would be refused: use `surcharge` instead.
+ */
 export const STEPS_MAX = 10_000_000;
 /** Limits the total that a run allocates. Garbage is not subtracted, so the count never depends on a collector. */
 export const ALLOCATED_BYTES_MAX = 32 * 1_048_576;
@@ -14,19 +17,34 @@ export const NESTING_MAX = 200;
 /** Maximum number of arguments or results, as in Lua. */
 export const VALUES_MAX = 8_000;
 
+const TURN_STEPS = 250_000;
 const BYTES_PER_STEP = 32;
 const STRING_BYTES = 24;
 /** Up to this many pieces, concatenation is faster than `join`. */
 const JOINED_MIN = 4;
 
-const used = { steps: 0, bytes: 0 };
+export const newUsage = () => ({ steps: 0, surcharge: 0, bytes: 0, turnEnd: TURN_STEPS });
 
-export function resetBudget(): void {
-  used.steps = 0;
-  used.bytes = 0;
+let used = newUsage();
+
+/** Makes these the counters that are charged. */
+export function resetBudget(usage = newUsage()): void {
+  used = usage;
 }
 
-export const stepsUsed = (): number => used.steps;
+/** Counts steps that an operation takes beyond its price. They shorten the turn, and only the transaction pays for them. */
+export function surcharge(steps: number): void {
+  used.surcharge += steps;
+}
+
+export const isTurnOver = (): boolean => used.steps + used.surcharge >= used.turnEnd;
+
+/** True once for each turn. The caller must yield then. */
+export function endsTurn(): boolean {
+  if (!isTurnOver()) return false;
+  used.turnEnd = used.steps + used.surcharge + TURN_STEPS;
+  return true;
+}
 
 export function spend(steps: number): void {
   used.steps += steps;

@@ -1,6 +1,7 @@
 // The call stack of the Lua interpreter, which limits the call depth, and Lua errors, which take their source line from
 // it.
-import { Abort, allocate, CALL_DEPTH_MAX, chargeString, spend } from './budget.ts';
+import { Abort, allocate, CALL_DEPTH_MAX, chargeString, isTurnOver, spend } from './budget.ts';
+import { after, type Pausable, Paused } from './pausing.ts';
 import type { LuaFunction, Value } from './values.ts';
 
 /** The name under which Redis compiles scripts. */
@@ -19,7 +20,15 @@ export interface Site {
 export const NATIVE: Site = { line: 0, operands: [] };
 
 /** The sites of the calls that have not returned. After an error, whoever catches it unwinds them. */
-const stack: Site[] = [];
+let stack: Site[] = [];
+
+/** A pause empties JavaScript's stack, so one at this interval keeps deep recursion from exhausting it. */
+const CALLS_PER_PAUSE = 64;
+
+/** Each run has its own stack, and swaps it in after each pause. */
+export function setCallStack(sites: Site[]): void {
+  stack = sites;
+}
 
 export const callDepth = (): number => stack.length;
 
@@ -51,13 +60,23 @@ export const errorAt = (site: Site, message: string): LuaError =>
 /** Creates an error at the line that called the running library function. */
 export const libraryError = (message: string): LuaError => errorAt(callSite(), message);
 
-export function invoke(callee: LuaFunction, args: readonly Value[], site = NATIVE): readonly Value[] {
+export function invoke(
+  callee: LuaFunction,
+  args: readonly Value[],
+  site = NATIVE,
+): Pausable<readonly Value[]> {
   if (stack.push(site) > CALL_DEPTH_MAX) {
     throw new Abort(`the script exceeded the limit of ${CALL_DEPTH_MAX} nested calls`);
   }
   spend(4 + args.length);
   if (args.length > 64) allocate(16 * args.length);
-  const results = callee(args);
+  const mustPause = isTurnOver() || stack.length % CALLS_PER_PAUSE === 0;
+  return after(mustPause ? pausedCall(callee, args) : callee(args), returned);
+}
+
+const pausedCall = (callee: LuaFunction, args: readonly Value[]) => new Paused().andThen(() => callee(args));
+
+function returned(results: readonly Value[]): readonly Value[] {
   spend(results.length);
   stack.pop();
   return results;

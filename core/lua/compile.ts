@@ -1,20 +1,26 @@
 // The entry point of the Lua 5.1 interpreter that runs Redis scripts. It compiles statements and functions to
 // JavaScript closures, which charge the script's step budget as they run.
 import type * as ast from 'luaparse';
-import { allocate, spend } from './budget.ts';
+import { allocate, isTurnOver, spend } from './budget.ts';
 import { errorAt, type Site } from './calls.ts';
 import {
   type Compilation,
+  type Compiled,
   compileExpression,
   compileExpressionList,
   type Field,
   field,
   functionCall,
+  listOf,
   nested,
+  pairOf,
   type SingleValueExpression,
   siteOf,
+  withOperand,
+  withOperands,
 } from './expressions.ts';
-import { assign, call, toNumber } from './operators.ts';
+import { assign, call, ignore, toNumber } from './operators.ts';
+import { after, type Pausable, Paused, pipeline } from './pausing.ts';
 import { cellOf, type Environment, Frame, Scope } from './scope.ts';
 import { firstLine, LuaSyntaxError, parse } from './syntax.ts';
 import { isTrue, type LuaFunction, NOTHING, type Value } from './values.ts';
@@ -24,10 +30,11 @@ const UPVALUE_BYTES = 48;
 
 const BREAK: readonly Value[] = [];
 
-/**
- * A compiled statement. It returns BREAK, the results of a `return`, or undefined to continue with the next statement.
- */
-type Run = (frame: Frame) => readonly Value[] | undefined;
+/** How a statement ends: with BREAK, the results of a `return`, or undefined to continue with the next statement. */
+type Outcome = readonly Value[] | undefined;
+type Run = Compiled<Outcome>;
+
+const resultsOf = (outcome: Outcome) => outcome ?? NOTHING;
 
 /** A compiled script. It holds no state of a run, so it can be cached and run again. */
 export type Program = (environment: Environment) => LuaFunction;
@@ -42,7 +49,7 @@ export function compile(source: string): Program {
     compileFunction: (node) => closure(c, node),
   };
   const body = block(c, parse(source).body);
-  return (environment) => () => body(new Frame(environment, [])) ?? NOTHING;
+  return (environment) => () => after(body(new Frame(environment, [])), resultsOf);
 }
 
 function closure(c: Compilation, node: ast.FunctionDeclaration): SingleValueExpression {
@@ -69,7 +76,7 @@ function closure(c: Compilation, node: ast.FunctionDeclaration): SingleValueExpr
       const frame = new Frame(environment, upvalues);
       for (let i = 0; i < count; i++) frame.locals[i] = { value: args[i] };
       if (hasVarargs) frame.varargs = args.slice(count);
-      return body(frame) ?? NOTHING;
+      return after(body(frame), resultsOf);
     };
   };
 }
@@ -91,15 +98,18 @@ function sequence(c: Compilation, nodes: readonly ast.Statement[]): Run {
     const [run, cost] = withCost(c, () => nested(c, node, () => statement(c, node)));
     return { run, cost };
   });
-  return (frame) => {
-    for (let i = 0; i < statements.length; i++) {
+  const resume = (outcome: Outcome, frame: Frame, start: number) => outcome ?? from(frame, start);
+  const from = (frame: Frame, start = 0): Pausable<Outcome> => {
+    for (let i = start; i < statements.length; i++) {
       const { run, cost } = statements[i] as (typeof statements)[number];
       spend(cost);
       const outcome = run(frame);
-      if (outcome !== undefined) return outcome;
+      if (outcome !== undefined)
+        return outcome instanceof Paused ? after(outcome, resume, frame, i + 1) : outcome;
     }
     return undefined;
   };
+  return from;
 }
 
 function statement(c: Compilation, node: ast.Statement): Run {
@@ -110,10 +120,8 @@ function statement(c: Compilation, node: ast.Statement): Run {
       return assignment(c, node.variables, node.init);
     case 'FunctionDeclaration':
       return functionStatement(c, node);
-    case 'CallStatement': {
-      const run = functionCall(c, node.expression);
-      return (frame) => void run(frame);
-    }
+    case 'CallStatement':
+      return withOperand(functionCall(c, node.expression), ignore);
     case 'ReturnStatement':
       return compileExpressionList(c, node.arguments);
     case 'BreakStatement':
@@ -150,37 +158,38 @@ function declare(
 function declaration(c: Compilation, node: ast.LocalStatement): Run {
   const [name, init] = [node.variables[0], node.init[0]];
   if (name && init && node.variables.length === 1 && node.init.length === 1) {
-    const value = compileExpression(c, init);
+    const operand = compileExpression(c, init);
     const slot = c.scope.declare(name.name, firstLine(name));
     c.nodes++;
-    return (frame) => {
-      frame.locals[slot] = { value: value(frame) };
+    return withOperand(operand, (value, frame) => {
+      frame.locals[slot] = { value };
       return undefined;
-    };
+    });
   }
   const values = compileExpressionList(c, node.init);
   const bind = declare(c, node.variables);
-  return (frame) => void bind(frame, values(frame));
+  return withOperand(values, (given, frame) => void bind(frame, given));
 }
 
 /**
  * Compiles an assignment target. The result evaluates the target's table and key, and returns a function that stores a
  * value there.
  */
-function target(c: Compilation, node: ast.Identifier | Field): (frame: Frame) => (value: Value) => void {
+function target(
+  c: Compilation,
+  node: ast.Identifier | Field,
+): Compiled<(value: Value) => Pausable<undefined>> {
   c.nodes += 2;
   if (node.type !== 'Identifier') {
     const [object, key, site] = field(c, node);
-    return (frame) => {
-      const [table, name] = [object(frame), key(frame)];
-      return (value) => assign(table, name, value, site);
-    };
+    return withOperands(object, key, (table, name) => (value: Value) => assign(table, name, value, site));
   }
   const [{ name }, site] = [node, siteOf(c, node)];
   const variable = c.scope.resolve(name, site.line);
   return (frame) => (value) => {
-    if (variable) cellOf(frame, variable).value = value;
-    else assign(frame.environment.globals, name, value, site);
+    if (!variable) return assign(frame.environment.globals, name, value, site);
+    cellOf(frame, variable).value = value;
+    return undefined;
   };
 }
 
@@ -189,18 +198,17 @@ function singleAssignment(c: Compilation, node: ast.Identifier | Field, init: as
   c.nodes += 2;
   if (node.type !== 'Identifier') {
     const [object, key, site] = field(c, node);
-    const value = compileExpression(c, init);
-    return (frame) => void assign(object(frame), key(frame), value(frame), site);
+    return withOperands(withOperands(object, key, pairOf), compileExpression(c, init), (to, value) =>
+      assign(to[0], to[1], value, site),
+    );
   }
   const [{ name }, site] = [node, siteOf(c, node)];
   const variable = c.scope.resolve(name, site.line);
-  const value = compileExpression(c, init);
-  if (!variable) return (frame) => void assign(frame.environment.globals, name, value(frame), site);
-  return (frame) => {
-    const given = value(frame);
-    cellOf(frame, variable).value = given;
+  return withOperand(compileExpression(c, init), (value, frame) => {
+    if (!variable) return assign(frame.environment.globals, name, value, site);
+    cellOf(frame, variable).value = value;
     return undefined;
-  };
+  });
 }
 
 function assignment(
@@ -210,14 +218,10 @@ function assignment(
 ): Run {
   if (nodes[0] && init[0] && nodes.length === 1 && init.length === 1)
     return singleAssignment(c, nodes[0], init[0]);
-  const targets = nodes.map((node) => target(c, node));
-  const values = compileExpressionList(c, init);
-  return (frame) => {
-    const stores = targets.map((prepare) => prepare(frame));
-    const given = values(frame);
-    for (let i = stores.length - 1; i >= 0; i--) stores[i]?.(given[i]);
-    return undefined;
-  };
+  const targets = listOf(nodes.map((node) => target(c, node)));
+  return withOperands(targets, compileExpressionList(c, init), (stores, given) =>
+    loop(() => (stores.length === 0 ? BREAK : stores.pop()?.(given[stores.length]))),
+  );
 }
 
 function functionStatement(c: Compilation, node: ast.FunctionDeclaration): Run {
@@ -231,70 +235,74 @@ function functionStatement(c: Compilation, node: ast.FunctionDeclaration): Run {
 }
 
 function branches(c: Compilation, node: ast.IfStatement): Run {
-  const clauses = node.clauses.map((clause) => ({
-    condition: clause.type === 'ElseClause' ? undefined : compileExpression(c, clause.condition),
-    body: block(c, clause.body),
-  }));
-  return (frame) => {
-    for (const { condition, body } of clauses) {
-      if (condition === undefined || isTrue(condition(frame))) return body(frame);
-    }
-    return undefined;
-  };
+  const clauses = node.clauses.map((clause) => {
+    const condition = clause.type === 'ElseClause' ? () => true : compileExpression(c, clause.condition);
+    const body = block(c, clause.body);
+    const choose = (value: Value) => (isTrue(value) ? body : undefined);
+    return (chosen: Run | undefined, frame: Frame) => chosen ?? after(condition(frame), choose);
+  });
+  const choice = pipeline(clauses);
+  const run = (body: Run | undefined, frame: Frame) => body?.(frame);
+  return (frame) => after(choice(undefined, frame), run, frame);
 }
 
-const afterLoop = (outcome: readonly Value[]) => (outcome === BREAK ? undefined : outcome);
+/** Repeats `round` until it has an outcome, and pauses when the turn is over. */
+function loop(round: () => Pausable<Outcome>, last?: Outcome): Pausable<Outcome> {
+  let outcome: Pausable<Outcome> = last;
+  while (outcome === undefined) outcome = isTurnOver() ? new Paused() : round();
+  if (outcome instanceof Paused) return after(outcome, resumeLoop, round);
+  return outcome === BREAK ? undefined : outcome;
+}
+
+const resumeLoop = (last: Outcome, round: () => Pausable<Outcome>) => loop(round, last);
 
 function whileLoop(c: Compilation, node: ast.WhileStatement): Run {
   const [condition, cost] = withCost(c, () => compileExpression(c, node.condition));
   const body = block(c, node.body);
-  return (frame) => {
-    for (spend(cost); isTrue(condition(frame)); spend(cost)) {
-      const outcome = body(frame);
-      if (outcome !== undefined) return afterLoop(outcome);
-    }
-    return undefined;
-  };
+  const round = withOperand(condition, (value, frame) => (isTrue(value) ? body(frame) : BREAK));
+  return (frame) =>
+    loop(() => {
+      spend(cost);
+      return round(frame);
+    });
 }
 
 function repeatLoop(c: Compilation, node: ast.RepeatStatement): Run {
   const body = sequence(c, node.body);
   const [condition, cost] = withCost(c, () => compileExpression(c, node.condition));
-  return (frame) => {
-    do {
-      const outcome = body(frame);
-      if (outcome !== undefined) return afterLoop(outcome);
-      spend(cost);
-    } while (!isTrue(condition(frame)));
-    return undefined;
-  };
+  const until = withOperand(condition, (value) => (isTrue(value) ? BREAK : undefined));
+  const round = withOperand(body, (outcome, frame) => {
+    if (outcome !== undefined) return outcome;
+    spend(cost);
+    return until(frame);
+  });
+  return (frame) => loop(() => round(frame));
 }
 
 function numericLoop(c: Compilation, node: ast.ForNumericStatement): Run {
-  const [from, to, by] = [
-    compileExpression(c, node.start),
-    compileExpression(c, node.end),
-    node.step ? compileExpression(c, node.step) : () => 1,
-  ];
+  const numberOf = (of: ast.Expression) => withOperand(compileExpression(c, of), toNumber);
+  const bounds = listOf([
+    numberOf(node.start),
+    numberOf(node.end),
+    node.step ? numberOf(node.step) : () => 1,
+  ]);
   const site = siteOf(c, node.step ?? node.end);
   const slot = c.scope.declare(node.variable.name, site.line);
   const body = block(c, node.body);
-  return (frame) => {
-    const start = toNumber(from(frame));
-    const limit = toNumber(to(frame));
-    const step = toNumber(by(frame));
+  return withOperand(bounds, ([start, limit, step], frame) => {
     if (start === undefined) throw errorAt(site, "'for' initial value must be a number");
     if (limit === undefined) throw errorAt(site, "'for' limit must be a number");
     if (step === undefined) throw errorAt(site, "'for' step must be a number");
     // Lua begins a step before the start, which shows in rounding.
-    for (let value = start - step + step; step > 0 ? value <= limit : limit <= value; value += step) {
+    let value = start - step;
+    return loop(() => {
+      value += step;
+      if (!(step > 0 ? value <= limit : limit <= value)) return BREAK;
       spend(1);
       frame.locals[slot] = { value };
-      const outcome = body(frame);
-      if (outcome !== undefined) return afterLoop(outcome);
-    }
-    return undefined;
-  };
+      return body(frame);
+    });
+  });
 }
 
 function genericLoop(c: Compilation, node: ast.ForGenericStatement): Run {
@@ -302,15 +310,14 @@ function genericLoop(c: Compilation, node: ast.ForGenericStatement): Run {
   const site: Site = { line: firstLine(node), operands: [], name: '(for generator)' };
   const bind = declare(c, node.variables);
   const body = block(c, node.body);
-  return (frame) => {
-    const [next, state, first] = iterators(frame);
-    for (let control = first; ; ) {
-      const values = call(next, [state, control], site);
+  return withOperand(iterators, ([next, state, first], frame) => {
+    let control = first;
+    const round = (values: readonly Value[]) => {
       control = values[0];
-      if (control === undefined) return undefined;
+      if (control === undefined) return BREAK;
       bind(frame, values);
-      const outcome = body(frame);
-      if (outcome !== undefined) return afterLoop(outcome);
-    }
-  };
+      return body(frame);
+    };
+    return loop(() => after(call(next, [state, control], site), round));
+  });
 }

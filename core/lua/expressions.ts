@@ -10,18 +10,22 @@ import {
   call,
   concatenate,
   equals,
+  firstOf,
   index,
+  isFalse,
   isLess,
   lengthOf,
   NEGATION,
   rawSet,
 } from './operators.ts';
+import { after, type Pausable, Paused, pipeline } from './pausing.ts';
 import type { Cell, Frame, Scope } from './scope.ts';
 import { firstLine, isParenthesized, lastLine, stringOf, tooDeep } from './syntax.ts';
 import { isTrue, Table, type Value } from './values.ts';
 
-export type SingleValueExpression = (frame: Frame) => Value;
-export type MultiValueExpression = (frame: Frame) => readonly Value[];
+export type Compiled<T> = (frame: Frame) => Pausable<T>;
+export type SingleValueExpression = Compiled<Value>;
+export type MultiValueExpression = Compiled<readonly Value[]>;
 
 export interface Compilation {
   readonly source: string;
@@ -48,6 +52,49 @@ export function nested<T>(c: Compilation, node: ast.Node, compile: () => T): T {
 export const compileExpression = (c: Compilation, node: ast.Expression): SingleValueExpression =>
   nested(c, node, () => valueOfNode(c, node));
 
+/** Evaluates an operand, and passes its value to `use`. */
+export const withOperand =
+  <A, T>(operand: Compiled<A>, use: (a: A, frame: Frame) => Pausable<T>): Compiled<T> =>
+  (frame) => {
+    const a = operand(frame);
+    return a instanceof Paused ? after(a, use, frame) : use(a, frame);
+  };
+
+/** Evaluates two operands in order, and passes their values to `use`. */
+export function withOperands<A, B, T>(
+  left: Compiled<A>,
+  right: Compiled<B>,
+  use: (a: A, b: B, frame: Frame) => Pausable<T>,
+): Compiled<T> {
+  const afterRight = (b: B, frame: Frame, a: A) => use(a, b, frame);
+  const afterLeft = (a: A, frame: Frame) => after(right(frame), afterRight, frame, a);
+  return (frame) => {
+    const a = left(frame);
+    if (a instanceof Paused) return after(a, afterLeft, frame);
+    const b = right(frame);
+    return b instanceof Paused ? after(b, afterRight, frame, a) : use(a, b, frame);
+  };
+}
+
+/** Evaluates operands in order, into a new array. */
+export function listOf<T>(operands: readonly Compiled<T>[]): Compiled<T[]> {
+  const resume = (value: T, frame: Frame, values: T[]) => {
+    values.push(value);
+    return fill(frame, values);
+  };
+  const fill = (frame: Frame, values: T[]): Pausable<T[]> => {
+    while (values.length < operands.length) {
+      const value = (operands[values.length] as Compiled<T>)(frame);
+      if (value instanceof Paused) return after(value, resume, frame, values);
+      values.push(value);
+    }
+    return values;
+  };
+  return (frame) => fill(frame, []);
+}
+
+export const pairOf = (a: Value, b: Value): [Value, Value] => [a, b];
+
 const constant =
   (value: Value): SingleValueExpression =>
   () =>
@@ -69,7 +116,7 @@ function valueOfNode(c: Compilation, node: ast.Expression): SingleValueExpressio
     case 'MemberExpression':
     case 'IndexExpression': {
       const [object, key, site] = field(c, node);
-      return (frame) => index(object(frame), key(frame), site, frame.environment.strings);
+      return withOperands(object, key, (a, b, frame) => index(a, b, site, frame.environment.strings));
     }
     case 'FunctionDeclaration':
       return c.compileFunction(node);
@@ -80,10 +127,8 @@ function valueOfNode(c: Compilation, node: ast.Expression): SingleValueExpressio
     case 'LogicalExpression':
     case 'BinaryExpression':
       return binary(c, node);
-    default: {
-      const results = functionCall(c, node);
-      return (frame) => results(frame)[0];
-    }
+    default:
+      return withOperand(functionCall(c, node), firstOf);
   }
 }
 
@@ -110,18 +155,11 @@ export function compileExpressionList(
   const rest = last && expansion(c, last, inCall);
   const firsts = (rest ? nodes.slice(0, -1) : nodes).map((node) => compileExpression(c, node));
   if (rest && firsts.length === 0) return rest;
+  if (rest) return withOperands(listOf(firsts), rest, (values, more) => values.concat(more));
   // A literal has the right size at once, while `push` allocates spare capacity.
-  const [a, b, third] = firsts;
-  if (!rest && a && firsts.length <= 3) {
-    if (!b) return (frame) => [a(frame)];
-    return third ? (frame) => [a(frame), b(frame), third(frame)] : (frame) => [a(frame), b(frame)];
-  }
-  return (frame) => {
-    const values: Value[] = [];
-    for (const first of firsts) values.push(first(frame));
-    if (rest) for (const value of rest(frame)) values.push(value);
-    return values;
-  };
+  const [a, b] = firsts;
+  if (!a || firsts.length > 2) return listOf(firsts);
+  return b ? withOperands(a, b, pairOf) : withOperand(a, (value) => [value]);
 }
 
 function nameOf(node: ast.Expression): string | undefined {
@@ -173,47 +211,57 @@ export function functionCall(c: Compilation, node: Call): MultiValueExpression {
       : compileExpressionList(c, [node.type === 'TableCallExpression' ? node.arguments : node.argument]);
   const isMethod = base.type === 'MemberExpression' && base.indexer === ':';
   const site: Site = { ...siteOf(c, base, base), name: nameOf(base), isMethod };
-  if (!isMethod) {
-    const callee = compileExpression(c, base);
-    return (frame) => call(callee(frame), args(frame), site);
-  }
+  if (!isMethod)
+    return withOperands(compileExpression(c, base), args, (callee, values) => call(callee, values, site));
   const [object, key, keySite] = field(c, base);
-  return (frame) => {
-    const self = object(frame);
-    return call(index(self, key(frame), keySite, frame.environment.strings), [self, ...args(frame)], site);
-  };
+  const method = withOperands(object, key, (self, name, frame) =>
+    after(index(self, name, keySite, frame.environment.strings), pairOf, self),
+  );
+  return withOperands(method, args, (found, values) => call(found[0], [found[1], ...values], site));
+}
+
+interface Construction {
+  readonly made: Table;
+  readonly elements: Value[];
 }
 
 function table(c: Compilation, node: ast.TableConstructorExpression): SingleValueExpression {
   const last = node.fields.at(-1);
   const rest = last?.type === 'TableValue' ? expansion(c, last.value) : undefined;
-  const fields = (rest ? node.fields.slice(0, -1) : node.fields).map((entry) => {
+  const adding = <T>(operand: Compiled<T>, add: (value: T, to: Construction) => unknown) => {
+    const next = (value: T, to: Construction) => {
+      add(value, to);
+      return to;
+    };
+    return (to: Construction, frame: Frame) => after(operand(frame), next, to);
+  };
+  const steps = (rest ? node.fields.slice(0, -1) : node.fields).map((entry) => {
     const value = compileExpression(c, entry.value);
-    if (entry.type === 'TableValue') return { value };
+    if (entry.type === 'TableValue') return adding(value, (element, { elements }) => elements.push(element));
     const key = entry.type === 'TableKey' ? compileExpression(c, entry.key) : constant(entry.key.name);
-    return { key, value, site: siteOf(c, entry) };
+    const site = siteOf(c, entry);
+    return adding(withOperands(key, value, pairOf), (pair, { made }) => rawSet(made, pair[0], pair[1], site));
   });
-  return (frame) => {
-    const made = new Table();
-    const elements: Value[] = [];
-    for (const { key, value, site } of fields) {
-      if (key) rawSet(made, key(frame), value(frame), site);
-      else elements.push(value(frame));
-    }
-    if (rest) for (const value of rest(frame)) elements.push(value);
+  if (rest) {
+    steps.push(
+      adding(rest, (values, { elements }) => {
+        for (const value of values) elements.push(value);
+      }),
+    );
+  }
+  const fill = pipeline(steps);
+  const complete = ({ made, elements }: Construction) => {
     made.setElements(elements);
     return made;
   };
+  return (frame) => after(fill({ made: new Table(), elements: [] }, frame), complete);
 }
 
 function unary(c: Compilation, node: ast.UnaryExpression): SingleValueExpression {
   const [operand, site] = [compileExpression(c, node.argument), siteOf(c, node, node.argument)];
-  if (node.operator === 'not') return (frame) => !isTrue(operand(frame));
-  if (node.operator === '#') return (frame) => lengthOf(operand(frame), site);
-  return (frame) => {
-    const value = operand(frame);
-    return arithmetic(NEGATION, value, value, site);
-  };
+  if (node.operator === 'not') return withOperand(operand, isFalse);
+  if (node.operator === '#') return withOperand(operand, (value) => lengthOf(value, site));
+  return withOperand(operand, (value) => arithmetic(NEGATION, value, value, site));
 }
 
 type Binary = ast.BinaryExpression | ast.LogicalExpression;
@@ -229,38 +277,35 @@ function binary(c: Compilation, node: Binary): SingleValueExpression {
   const first = compileExpression(c, left);
   const operations = chain.reverse().map((link) => operation(c, link));
   const [only] = operations;
-  if (only && operations.length === 1) return (frame) => only(first(frame), frame);
-  return (frame) => {
-    let value = first(frame);
-    for (const apply of operations) value = apply(value, frame);
-    return value;
-  };
+  return withOperand(first, only && operations.length === 1 ? only : pipeline(operations));
 }
 
-function operation(c: Compilation, node: Binary): (left: Value, frame: Frame) => Value {
+function operation(c: Compilation, node: Binary): (left: Value, frame: Frame) => Pausable<Value> {
   const [right, site] = [compileExpression(c, node.right), siteOf(c, node, node.left, node.right)];
-  switch (node.operator) {
-    case 'and':
-      return (left, frame) => (isTrue(left) ? right(frame) : left);
-    case 'or':
-      return (left, frame) => (isTrue(left) ? left : right(frame));
+  if (node.operator === 'and') return (left, frame) => (isTrue(left) ? right(frame) : left);
+  if (node.operator === 'or') return (left, frame) => (isTrue(left) ? left : right(frame));
+  const apply = operatorOf(node.operator, site);
+  return (left, frame) => after(right(frame), apply, left);
+}
+
+/** The result takes the right operand first, as `after` passes it. */
+function operatorOf(symbol: string, site: Site): (right: Value, left: Value) => Pausable<Value> {
+  switch (symbol) {
     case '..':
-      return (left, frame) => concatenate(left, right(frame), site);
+      return (right, left) => concatenate(left, right, site);
     case '==':
-      return (left, frame) => equals(left, right(frame), site);
+      return (right, left) => equals(left, right, site);
     case '~=':
-      return (left, frame) => !equals(left, right(frame), site);
+      return (right, left) => after(equals(left, right, site), isFalse);
     case '<':
-      return (left, frame) => isLess(left, right(frame), site);
     case '<=':
-      return (left, frame) => isLess(left, right(frame), site, true);
+      return (right, left) => isLess(left, right, site, symbol === '<=');
     case '>':
-      return (left, frame) => isLess(right(frame), left, site);
     case '>=':
-      return (left, frame) => isLess(right(frame), left, site, true);
+      return (right, left) => isLess(right, left, site, symbol === '>=');
     default: {
-      const operator = ARITHMETIC[node.operator] as Arithmetic;
-      return (left, frame) => arithmetic(operator, left, right(frame), site);
+      const operator = ARITHMETIC[symbol] as Arithmetic;
+      return (right, left) => arithmetic(operator, left, right, site);
     }
   }
 }

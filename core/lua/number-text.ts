@@ -1,6 +1,6 @@
 // Formats and parses numbers for the Lua interpreter as C's printf and strtod do, so that scripts get the same results
 // as in Redis. JavaScript's own methods round ties differently.
-import { spend } from './budget.ts';
+import { spend, surcharge } from './budget.ts';
 
 const bits = new DataView(new ArrayBuffer(8));
 
@@ -10,7 +10,8 @@ function scaledDigits(value: number, decimals: number): string {
   const raw = bits.getBigUint64(0);
   const biased = Number(raw >> 52n);
   const exponent = Math.max(biased, 1) - 1075;
-  spend(100 + Math.abs(decimals) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
+  surcharge(40);
+  spend(60 + Math.abs(decimals) + (value === 0 ? 0 : Math.abs(exponent) >> 2));
   const mantissa = (raw & (2n ** 52n - 1n)) | (biased === 0 ? 0n : 2n ** 52n);
   const above = (mantissa << BigInt(Math.max(exponent, 0))) * 10n ** BigInt(Math.max(decimals, 0));
   const below = (1n << BigInt(Math.max(-exponent, 0))) * 10n ** BigInt(Math.max(-decimals, 0));
@@ -46,7 +47,7 @@ export function exponentText(value: number, decimals: number): string {
 export function generalText(value: number, precision: number, keepsZeros = false): string {
   // A number whose last binary digit is far behind the last decimal one cannot be a tie.
   if (value >= 1e-4 && precision <= 17 && !keepsZeros && !Number.isInteger(value * 2 ** (precision + 4))) {
-    spend(130);
+    surcharge(130);
     const rounded = value.toPrecision(precision);
     if (!rounded.includes('e')) return rounded.includes('.') ? rounded.replace(/\.?0*$/, '') : rounded;
   }
@@ -69,7 +70,7 @@ export function numberText(value: number, precision = 14): string {
   const sign = isNegative(value) ? '-' : '';
   if (Number.isInteger(size) && size < 1e14) return sign + size;
   if (size >= 1e-4 && size < 1e13) {
-    spend(20);
+    surcharge(20);
     // If 14 digits identify the number, rounding it to 14 digits gives the same ones.
     const shortest = String(size);
     if (precision === 14 && shortest.length <= 15) return sign + shortest;
@@ -87,7 +88,7 @@ export function leadingNumber(text: string): [value: number, length: number] | u
   spend(8 + (text.length >> 2));
   const found = NUMBER.exec(text);
   if (found === null) return undefined;
-  spend(12);
+  surcharge(12);
   const { 0: all, 1: sign, 2: hex, 3: hexFraction = '', 4: power = '0', 5: decimal, 6: infinity } = found;
   let size = Number.NaN;
   if (decimal !== undefined) size = Number(decimal);

@@ -3,6 +3,7 @@
 import { allocateString, spend, spendOnBytes } from './budget.ts';
 import { errorAt, invoke, type LuaError, NATIVE, type Site } from './calls.ts';
 import { numberText, parseNumber } from './number-text.ts';
+import { after, type Pausable } from './pausing.ts';
 import { isTrue, Table, typeOf, type Value } from './values.ts';
 
 const METATABLES_MAX = 100;
@@ -25,18 +26,23 @@ function typeError(site: Site, action: string, value: Value, name: string | unde
   return errorAt(site, `attempt to ${action} ${name === undefined ? what : `${name} (${what})`}`);
 }
 
-export function call(callee: Value, args: readonly Value[], site = NATIVE): readonly Value[] {
+export function call(callee: Value, args: readonly Value[], site = NATIVE): Pausable<readonly Value[]> {
   if (typeof callee === 'function') return invoke(callee, args, site);
   const handler = metamethod(callee, '__call');
   if (typeof handler !== 'function') throw typeError(site, 'call', callee, site.operands[0]);
   return invoke(handler, [callee, ...args], site);
 }
 
-const callHandler = (handler: Value, args: readonly Value[], { line }: Site): Value =>
-  call(handler, args, { line, operands: [] })[0];
+export const firstOf = (values: readonly Value[]): Value => values[0];
+export const isFalse = (value: Value): boolean => !isTrue(value);
+/** Discards a result. */
+export const ignore = (): undefined => undefined;
+
+const callHandler = (handler: Value, args: readonly Value[], { line }: Site): Pausable<Value> =>
+  after(call(handler, args, { line, operands: [] }), firstOf);
 
 /** Evaluates `object[key]`, following `__index`. `strings` holds the methods of string values. */
-export function index(object: Value, key: Value, site: Site, strings?: Table): Value {
+export function index(object: Value, key: Value, site: Site, strings?: Table): Pausable<Value> {
   for (let from = object, hops = 0; hops < METATABLES_MAX; hops++) {
     if (typeof from === 'string') return strings?.get(key);
     if (!(from instanceof Table)) throw typeError(site, 'index', from, hops ? undefined : site.operands[0]);
@@ -51,18 +57,19 @@ export function index(object: Value, key: Value, site: Site, strings?: Table): V
   throw errorAt(site, 'loop in gettable');
 }
 
-export function assign(object: Value, key: Value, value: Value, site: Site): void {
+export function assign(object: Value, key: Value, value: Value, site: Site): Pausable<undefined> {
   for (let to = object, hops = 0; hops < METATABLES_MAX; hops++) {
     if (!(to instanceof Table)) throw typeError(site, 'index', to, hops ? undefined : site.operands[0]);
     const handler = to.metatable?.get('__newindex');
     if (handler === undefined || to.get(key) !== undefined) rawSet(to, key, value, site);
-    else if (typeof handler === 'function') callHandler(handler, [to, key, value], site);
+    else if (typeof handler === 'function')
+      return after(callHandler(handler, [to, key, value], site), ignore);
     else {
       spend(2);
       to = handler;
       continue;
     }
-    return;
+    return undefined;
   }
   throw errorAt(site, 'loop in settable');
 }
@@ -94,7 +101,7 @@ export const ARITHMETIC: Readonly<Record<string, Arithmetic>> = {
 
 export const NEGATION: Arithmetic = { event: '__unm', apply: (a) => -a };
 
-export function arithmetic({ event, apply }: Arithmetic, a: Value, b: Value, site: Site): Value {
+export function arithmetic({ event, apply }: Arithmetic, a: Value, b: Value, site: Site): Pausable<Value> {
   if (typeof a === 'number' && typeof b === 'number') return apply(a, b);
   const x = toNumber(a);
   const y = toNumber(b);
@@ -105,7 +112,7 @@ export function arithmetic({ event, apply }: Arithmetic, a: Value, b: Value, sit
   throw typeError(site, 'perform arithmetic on', [a, b][wrong], site.operands[wrong]);
 }
 
-export function concatenate(a: Value, b: Value, site: Site): Value {
+export function concatenate(a: Value, b: Value, site: Site): Pausable<Value> {
   const [x, y] = [toText(a), toText(b)];
   if (x !== undefined && y !== undefined) {
     allocateString(x.length + y.length);
@@ -129,16 +136,16 @@ export function rawEquals(a: Value, b: Value): boolean {
 }
 
 /** Compares by a metamethod. Returns undefined unless both operands have the same one. */
-function compareBy(event: string, a: Value, b: Value, site: Site): boolean | undefined {
+function compareBy(event: string, a: Value, b: Value, site: Site): Pausable<boolean> | undefined {
   const handler = metamethod(a, event);
   if (handler === undefined || handler !== metamethod(b, event)) return undefined;
-  return isTrue(callHandler(handler, [a, b], site));
+  return after(callHandler(handler, [a, b], site), isTrue);
 }
 
-export const equals = (a: Value, b: Value, site: Site): boolean =>
+export const equals = (a: Value, b: Value, site: Site): Pausable<boolean> =>
   rawEquals(a, b) || (compareBy('__eq', a, b, site) ?? false);
 
-export function isLess(a: Value, b: Value, site: Site, orEqual = false): boolean {
+export function isLess(a: Value, b: Value, site: Site, orEqual = false): Pausable<boolean> {
   if (typeof a === 'number' && typeof b === 'number') return orEqual ? a <= b : a < b;
   if (typeof a === 'string' && typeof b === 'string') {
     spendOnBytes(Math.min(a.length, b.length));
@@ -147,7 +154,7 @@ export function isLess(a: Value, b: Value, site: Site, orEqual = false): boolean
   const result = compareBy(orEqual ? '__le' : '__lt', a, b, site);
   if (result !== undefined) return result;
   const isGreater = orEqual ? compareBy('__lt', b, a, site) : undefined;
-  if (isGreater !== undefined) return !isGreater;
+  if (isGreater !== undefined) return after(isGreater, isFalse);
   const [x, y] = [typeOf(a), typeOf(b)];
   throw errorAt(site, `attempt to compare ${x === y ? `two ${x} values` : `${x} with ${y}`}`);
 }

@@ -1,11 +1,12 @@
 // How the Lua interpreter represents values, and its implementation of tables. Nil is undefined, and strings have one
 // character for each byte.
 import { allocate, spend, spendOnBytes } from './budget.ts';
+import type { Pausable } from './pausing.ts';
 
 /** `cjson.null`, the only userdata. */
 export const NULL = null;
 
-export type LuaFunction = (args: readonly Value[]) => readonly Value[];
+export type LuaFunction = (args: readonly Value[]) => Pausable<readonly Value[]>;
 export type Value = undefined | boolean | number | string | Table | LuaFunction | typeof NULL;
 
 export const NOTHING: readonly Value[] = [];

@@ -3,6 +3,7 @@
 // increases, so that it requests the same keys.
 import { type Random, seededRandom } from '../random.ts';
 import type { Keyspace } from './commands/keyspace.ts';
+import type { ScanPages } from './commands/scan-pages.ts';
 
 /** A time that is further ahead comes from a wrong clock. Following it would stop TIME until the true clock catches up. */
 const AHEAD_MAX_US = 60_000_000;
@@ -33,6 +34,8 @@ export interface JobInputs {
   readonly seed: number;
   /** What each call of TIME has returned. Emptied when other jobs may have run in between. */
   readonly timesUs: number[];
+  /** For a script that lists keys. Such a job runs in its own isolate. */
+  scanPages?: ScanPages;
 }
 
 export const newJobInputs = (random: Random, seed = Math.floor(random.next() * 2 ** 32)): JobInputs => ({
@@ -54,7 +57,8 @@ export class BatchInputs {
   }
 
   /** Call this before each job runs over `space`. */
-  beginJob(space: Keyspace, { seed, timesUs }: JobInputs): void {
+  beginJob(space: Keyspace, { seed, timesUs, scanPages }: JobInputs): void {
+    space.scanPages = scanPages;
     let random: Random | undefined;
     let calls = 0;
     space.random = () => {

@@ -47,5 +47,7 @@ export function checkAddedMembers(count: number): void {
 
 export function checkKeyCount(count: number): void {
   if (count <= KEYS_MAX) return;
-  throw new RedisError(`ERR too many keys: a command or transaction has at most ${KEYS_MAX} keys`);
+  throw new RedisError(
+    `ERR too many keys: a command or transaction has at most ${KEYS_MAX} keys. Split the work, for example into one page of SCAN for each script`,
+  );
 }

@@ -1,11 +1,15 @@
 // The cursors of Redis SCAN, which stand for the last key name of the previous page. REST clients may reach another
 // isolate with each call, so they get a long cursor: the name itself, as digits. RESP clients need cursors of 64 bits
-// and all reach one isolate, so they get a short random cursor whose name that isolate remembers.
+// and all reach one isolate, so they get a short random cursor whose name that isolate remembers. Scripts convert
+// cursors to numbers and may continue anywhere, so they get a hash of the name, under which a shard stores the name.
 import { hexOf } from '../hex.ts';
+import { hashKey } from '../sharding/key-hash.ts';
 import { RedisError } from './commands/reply.ts';
 
 /** Short cursors lie between this and twice this. They are exact as doubles, and none equals a long cursor. */
 const SHORT_FROM = 2 ** 51;
+/** The same for the cursors of scripts, which have no more than the 14 digits that Lua prints. */
+const SCRIPT_FROM = 2 ** 45;
 /** The most cursors kept for unfinished or abandoned scans. */
 const OPEN_MAX = 10_000;
 /** A cursor that was used stays for a while, since clients repeat commands. */
@@ -13,9 +17,19 @@ const USED_MAX = 1_000;
 
 export const longCursorOf = (name: Uint8Array): string => BigInt(`0x1${hexOf(name)}`).toString();
 
+/** The same name always gets the same cursor, so a script that is rerun takes the same course. */
+export const scriptCursorOf = (name: string): string =>
+  String(SCRIPT_FROM + (hashKey(name, 1) >>> 19) * 2 ** 32 + hashKey(name, 2));
+
+export const isScriptCursor = (cursor: string): boolean => Math.floor(Number(cursor) / SCRIPT_FROM) === 1;
+
+export function checkCursor(cursor: string): void {
+  if (!/^\d{1,1300}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
+}
+
 /** Returns the name as a binary string, or null if this is not a long cursor. */
 export function nameInLongCursor(cursor: string): string | null {
-  if (!/^\d{1,1300}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
+  checkCursor(cursor);
   const hex = BigInt(cursor).toString(16);
   if (!/^1(..)+$/.test(hex)) return null;
   return hex.slice(1).replace(/../g, (byte) => String.fromCharCode(Number.parseInt(byte, 16)));

@@ -1,5 +1,5 @@
 // Lua's base library for Redis scripts: the global functions, such as `type`, `pairs`, `pcall` and `setmetatable`.
-import { allocate, chargeString, spend, unsupported, VALUES_MAX } from '../budget.ts';
+import { allocate, chargeString, spend, surcharge, unsupported, VALUES_MAX } from '../budget.ts';
 import {
   callDepth,
   callSite,
@@ -10,20 +10,21 @@ import {
   positionOf,
   unwind,
 } from '../calls.ts';
-import { call, metamethod, rawEquals, rawSet, toNumber, toText } from '../operators.ts';
+import { call, firstOf, metamethod, rawEquals, rawSet, toNumber, toText } from '../operators.ts';
+import { after, type Pausable, Paused } from '../pausing.ts';
 import { isTrue, type LuaFunction, NOTHING, NULL, Table, typeOf, type Value } from '../values.ts';
 import { type Args, anyAt, badArgument, int32At, type Library, stringAt, tableAt } from './arguments.ts';
 
 /** The cost of each call that an error ends, beyond the first. */
-const UNWIND_STEPS = 100;
+const UNWIND_STEPS = 50;
 
 /** Numbers that `tostring` shows instead of memory addresses. */
 const identities = new WeakMap<object, number>();
 let lastIdentity = 0;
 
-export function display(value: Value): Value {
+export function display(value: Value): Pausable<Value> {
   const handler = metamethod(value, '__tostring');
-  if (handler !== undefined) return call(handler, [value])[0];
+  if (handler !== undefined) return after(call(handler, [value]), firstOf);
   if (typeof value === 'string') return value;
   if (value === NULL) return 'userdata: (nil)';
   if (typeof value !== 'object' && typeof value !== 'function')
@@ -38,7 +39,7 @@ function inBase(text: string, base: number): Value {
   if (base < 2 || base > 36) throw badArgument(1, 'base out of range');
   spend(8 + text.length);
   if (base === 16 && /^[\da-f]{1,13}$/i.test(text)) return Number.parseInt(text, base);
-  spend(22 + 3 * text.length);
+  surcharge(22 + 3 * text.length);
   const [, sign, all] = /^[ \t-\r]*([+-]?)([\da-z]+)[ \t-\r]*(?:\0|$)/i.exec(text) ?? [];
   if (all === undefined) return undefined;
   let value = 0n;
@@ -51,17 +52,29 @@ function inBase(text: string, base: number): Value {
 }
 
 /** Catches errors of Lua only, never an Abort. */
-function protectedCall(callee: Value, args: Args, handle: (error: Value) => Value): Args {
+function protectedCall(callee: Value, args: Args, handle: (error: Value) => Pausable<Args>): Pausable<Args> {
   const depth = callDepth();
+  const recover = (error: unknown) => {
+    if (!(error instanceof LuaError)) throw error;
+    surcharge(UNWIND_STEPS * Math.max(0, callDepth() - depth - 1));
+    unwind(depth);
+    return handle(error.value);
+  };
   try {
     const results = call(callee, args);
-    return results.length === 1 ? [true, results[0]] : [true, ...results];
+    return results instanceof Paused ? results.andThen(succeeded, recover) : succeeded(results);
   } catch (error) {
-    if (!(error instanceof LuaError)) throw error;
-    spend(UNWIND_STEPS * Math.max(0, callDepth() - depth - 1));
-    unwind(depth);
-    return [false, handle(error.value)];
+    return recover(error);
   }
+}
+
+const succeeded = (results: Args): Args => (results.length === 1 ? [true, results[0]] : [true, ...results]);
+
+/** Redis's `pcall` returns the text of an error reply instead of its table. */
+function failed(error: Value): Args {
+  if (!(error instanceof Table)) return [false, error];
+  const text = error.get('err');
+  return toText(text) === undefined ? [false, error, text] : [false, text];
 }
 
 const next: LuaFunction = (args) => {
@@ -78,7 +91,7 @@ const nextElement: LuaFunction = (args) => {
 
 export const BASE: Library = {
   type: (args) => [typeOf(anyAt(args, 0))],
-  tostring: (args) => [display(anyAt(args, 0))],
+  tostring: (args) => after(display(anyAt(args, 0)), (text) => [text]),
   tonumber(args) {
     const base = int32At(args, 1, 10);
     return [base === 10 ? toNumber(anyAt(args, 0)) : inBase(stringAt(args, 0), base)];
@@ -112,20 +125,15 @@ export const BASE: Library = {
     if (isTrue(anyAt(args, 0))) return args;
     throw libraryError(stringAt(args, 1, 'assertion failed!'));
   },
-  // Redis's `pcall` returns the text of an error reply instead of its table.
-  pcall(args) {
-    const results = protectedCall(anyAt(args, 0), args.slice(1), (error) => error);
-    const error = results[1];
-    if (results[0] || !(error instanceof Table)) return results;
-    const text = error.get('err');
-    return toText(text) === undefined ? [false, error, text] : [false, text];
-  },
+  pcall: (args) => protectedCall(anyAt(args, 0), args.slice(1), failed),
   xpcall(args) {
     const handler = anyAt(args, 1);
-    return protectedCall(args[0], NOTHING, (error) => {
-      const [isHandled, result] = protectedCall(handler, [error], () => undefined);
-      return isHandled ? result : 'error in error handling';
-    });
+    return protectedCall(args[0], NOTHING, (error) =>
+      after(
+        protectedCall(handler, [error], () => [false, 'error in error handling']),
+        (handled) => [false, handled[1]],
+      ),
+    );
   },
   rawequal: (args) => [rawEquals(anyAt(args, 0), anyAt(args, 1))],
   rawget: (args) => [tableAt(args, 0).get(anyAt(args, 1))],

@@ -1,6 +1,6 @@
 // The `cjson` library of Redis Lua scripts: encodes and decodes JSON as Redis does with default settings. Strings are
 // bytes in both directions.
-import { checkNesting, StringBuilder, spend } from '../budget.ts';
+import { checkNesting, StringBuilder, spend, surcharge } from '../budget.ts';
 import { type LuaError, libraryError } from '../calls.ts';
 import { leadingNumber, numberText } from '../number-text.ts';
 import { NULL, Table, typeOf, type Value } from '../values.ts';
@@ -22,7 +22,7 @@ function writeString(out: StringBuilder, text: string): void {
     out.add(`"${text}"`);
     return;
   }
-  spend(20);
+  surcharge(20);
   out.add('"');
   let copied = 0;
   for (const { 0: char, index } of text.matchAll(ALL_NEED_ESCAPE)) {
@@ -35,7 +35,7 @@ function writeString(out: StringBuilder, text: string): void {
 }
 
 function finiteText(value: number): string {
-  spend(4);
+  surcharge(4);
   if (!Number.isFinite(value)) throw cannotWrite(value, 'must not be NaN or Inf');
   return numberText(value);
 }
@@ -54,7 +54,7 @@ function arrayLength(table: Table, entries: readonly [Value, Value][]): number {
 
 function writeTable(out: StringBuilder, table: Table, depth: number): void {
   checkNesting(depth, 'JSON');
-  spend(50);
+  surcharge(50);
   const entries = table.entries();
   const length = arrayLength(table, entries);
   out.add(length > 0 ? '[' : '{');
@@ -159,7 +159,8 @@ class Reader {
   #peek(pattern: RegExp): string {
     pattern.lastIndex = this.#at;
     const found = pattern.test(this.#text) ? this.#text.slice(this.#at, pattern.lastIndex) : '';
-    spend(4 + (found.length >> 3));
+    spend(found.length >> 3);
+    surcharge(4);
     return found;
   }
 
@@ -217,7 +218,8 @@ class Reader {
     UNICODE.lastIndex = at;
     const [all, ...units] = UNICODE.exec(this.#text) ?? [];
     if (all === undefined || all.includes('U')) return undefined;
-    spend(38);
+    spend(30);
+    surcharge(8);
     this.#at += all.length;
     const char = String.fromCharCode(...units.flatMap((unit) => (unit ? Number.parseInt(unit, 16) : [])));
     return encodeURIComponent(char).replace(/%(..)/g, (_, hex) =>

@@ -1,5 +1,5 @@
 // The `cmsgpack` library of Redis Lua scripts: encodes and decodes MessagePack as Redis does.
-import { chargeString, checkNesting, StringBuilder, spend, VALUES_MAX } from '../budget.ts';
+import { chargeString, checkNesting, StringBuilder, spend, surcharge, VALUES_MAX } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { rawSet } from '../operators.ts';
 import { Table, type Value } from '../values.ts';
@@ -67,7 +67,8 @@ function unpack(args: Args): Args {
     return table;
   };
   const read = (depth: number): Value => {
-    spend(9);
+    spend(6);
+    surcharge(3);
     const type = take(1).charCodeAt(0);
     if (type < 0x80 || type >= 0xe0) return (type << 24) >> 24;
     if (type < 0xa0) return collection(type & 15, type < 0x90, depth);

@@ -1,5 +1,5 @@
 // Lua's `string.format` for Redis scripts, with the conversions of C's printf.
-import { StringBuilder, spend, spendOnBytes } from '../budget.ts';
+import { StringBuilder, spend, spendOnBytes, surcharge } from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { exponentText, fixedText, generalText, isNegative, notFiniteText, toInt64 } from '../number-text.ts';
 import type { Value } from '../values.ts';
@@ -34,7 +34,7 @@ export function format(args: Args): Args {
       at = percent + 2;
       continue;
     }
-    spend(20);
+    surcharge(20);
     CONVERSION.lastIndex = percent + 1;
     const { 1: flags = '', 2: width = '', 3: precision, 4: letter = '' } = CONVERSION.exec(template) ?? [];
     at = CONVERSION.lastIndex;

@@ -8,16 +8,19 @@ import { type Args, badArgument, int32At, type Library, numberAt } from './argum
 const RANDOM_MAX = 2 ** 31 - 1;
 const RADIANS_PER_DEGREE = Math.PI / 180;
 
-let randomState = 0n;
+export const seededState = (seed: number) => ({ bits: (BigInt(seed >>> 0) << 16n) | 0x330en });
 
-export function seedRandom(seed: number): void {
-  randomState = (BigInt(seed >>> 0) << 16n) | 0x330en;
+let state = seededState(0);
+
+/** Each run has its own state, and swaps it in after each pause. */
+export function setRandomState(given: typeof state): void {
+  state = given;
 }
 
 function random(args: Args): Args {
   spend(10);
-  randomState = BigInt.asUintN(48, randomState * 0x5deece66dn + 0xbn);
-  const share = (Number(randomState >> 17n) % RANDOM_MAX) / RANDOM_MAX;
+  state.bits = BigInt.asUintN(48, state.bits * 0x5deece66dn + 0xbn);
+  const share = (Number(state.bits >> 17n) % RANDOM_MAX) / RANDOM_MAX;
   if (args.length === 0) return [share];
   if (args.length > 2) throw libraryError('wrong number of arguments');
   const [low, high] = args.length === 1 ? [1, int32At(args, 0)] : [int32At(args, 0), int32At(args, 1)];
@@ -63,7 +66,7 @@ export const MATH: Library = {
   },
   random,
   randomseed(args) {
-    seedRandom(int32At(args, 0));
+    Object.assign(state, seededState(int32At(args, 0)));
     return NOTHING;
   },
 };

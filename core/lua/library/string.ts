@@ -9,7 +9,8 @@ import {
   VALUES_MAX,
 } from '../budget.ts';
 import { libraryError, NATIVE } from '../calls.ts';
-import { call, index, toText } from '../operators.ts';
+import { call, firstOf, index, toText } from '../operators.ts';
+import { after, finish, type Job, Paused, start } from '../pausing.ts';
 import { isTrue, NOTHING, Table, typeOf, type Value } from '../values.ts';
 import { type Args, badArgument, int32At, integerAt, type Library, stringAt, untilNul } from './arguments.ts';
 import { format } from './format.ts';
@@ -31,7 +32,7 @@ function plainSearch(text: string, wanted: string, from: number): number {
     const candidate = text.indexOf(wanted.charAt(0), at);
     spendOnBytes((candidate < 0 ? text.length : candidate) - at);
     if (candidate < 0) return -1;
-    spend(3 + (wanted.length >> 3));
+    spend(2 + (wanted.length >> 3));
     if (text.startsWith(wanted, candidate)) return candidate;
     at = candidate;
   }
@@ -89,7 +90,7 @@ function expand(out: StringBuilder, template: string, capture: (digit: number) =
   }
 }
 
-function gsub(args: Args): Args {
+function* gsub(args: Args): Job<Args> {
   const [text, pattern, by] = [stringAt(args, 0), patternAt(args, 1), args[2]];
   const most = int32At(args, 3, text.length + 1);
   const template = toText(by);
@@ -99,15 +100,18 @@ function gsub(args: Args): Args {
   const isAnchored = pattern[0] === '^';
   const matcher = new Matcher(text, isAnchored ? pattern.slice(1) : pattern);
   const out = new StringBuilder();
-  const replace = (start: number, end: number) => {
-    const whole = text.slice(start, end);
+  const replace = (from: number, end: number) => {
+    const whole = text.slice(from, end);
     if (template !== undefined) {
-      return expand(out, template, (digit) => (digit === 0 ? whole : matcher.capture(digit - 1, start, end)));
+      return expand(out, template, (digit) => (digit === 0 ? whole : matcher.capture(digit - 1, from, end)));
     }
     const value =
       by instanceof Table
-        ? index(by, matcher.capture(0, start, end), NATIVE)
-        : call(by, matcher.captures(start, end))[0];
+        ? index(by, matcher.capture(0, from, end), NATIVE)
+        : after(call(by, matcher.captures(from, end)), firstOf);
+    return after(value, add, whole);
+  };
+  const add = (value: Value, whole: string) => {
     const replacement = isTrue(value) ? toText(value) : whole;
     if (replacement === undefined) throw libraryError(`invalid replacement value (a ${typeOf(value)})`);
     out.add(replacement);
@@ -118,7 +122,8 @@ function gsub(args: Args): Args {
     if (end >= 0) {
       count++;
       if (at > copied) out.add(text.slice(copied, at));
-      replace(at, end);
+      const replaced = replace(at, end);
+      if (replaced instanceof Paused) yield* finish(replaced);
       copied = end;
     }
     at = Math.max(end, at + 1);
@@ -171,6 +176,6 @@ export const STRING: Library = {
   match: (args) => search(args, false),
   gmatch,
   gfind: gmatch,
-  gsub,
+  gsub: (args) => start(gsub(args)),
   format,
 };

@@ -1,6 +1,14 @@
 // The `struct` library of Redis Lua scripts: packs and unpacks binary data, with the sizes of C types on x86-64.
 // Alignment ("!") is not supported.
-import { chargeString, StringBuilder, spend, spendOnBytes, unsupported, VALUES_MAX } from '../budget.ts';
+import {
+  chargeString,
+  StringBuilder,
+  spend,
+  spendOnBytes,
+  surcharge,
+  unsupported,
+  VALUES_MAX,
+} from '../budget.ts';
 import { libraryError } from '../calls.ts';
 import { toNumber } from '../operators.ts';
 import type { Value } from '../values.ts';
@@ -27,7 +35,8 @@ interface Item {
 }
 
 function* itemsOf(format: string): Generator<Item> {
-  spend(20 + 16 * format.length);
+  spend(10 * format.length);
+  surcharge(20 + 6 * format.length);
   let isBigEndian = false;
   const ordered = (bytes: string) => (isBigEndian ? bytes : bytes.split('').reverse().join(''));
   for (const [option, digits] of untilNul(format).matchAll(/[iIc](\d+)?|[\s\S]/g)) {

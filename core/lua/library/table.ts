@@ -1,48 +1,64 @@
 // Lua's `table` library for Redis scripts: `insert`, `remove`, `concat`, `sort`, `getn` and `maxn`.
-import { StringBuilder, spend } from '../budget.ts';
+import { endsTurn, StringBuilder, spend } from '../budget.ts';
 import { libraryError, NATIVE } from '../calls.ts';
 import { call, isLess, rawSet, toText } from '../operators.ts';
+import { after, finish, type Job, type Pausable, Paused, start } from '../pausing.ts';
 import { isTrue, NOTHING, type Table, typeOf, type Value } from '../values.ts';
 import { functionAt, int32At, type Library, stringAt, tableAt } from './arguments.ts';
 
 /** The quicksort of Lua 5.1, step by step: it is not stable, and equal elements end up where they do in Redis. */
-function sort(table: Table, isBefore: (a: Value, b: Value) => boolean, from: number, to: number): void {
+function* sort(
+  table: Table,
+  isBefore: (a: Value, b: Value) => Pausable<boolean>,
+  from: number,
+  to: number,
+): Job<void> {
   const swap = (i: number, j: number) => {
     spend(4);
     const [a, b] = [table.get(i), table.get(j)];
     rawSet(table, i, b);
     rawSet(table, j, a);
   };
-  const order = (i: number, j: number) => {
-    const isWrong = isBefore(table.get(j), table.get(i));
-    if (isWrong) swap(i, j);
-    return isWrong;
-  };
+  const order = (i: number, j: number) =>
+    after(isBefore(table.get(j), table.get(i)), (isWrong) => {
+      if (isWrong) swap(i, j);
+      return isWrong;
+    });
   const invalid = () => libraryError('invalid order function for sorting');
   for (let [low, high] = [from, to]; low < high; ) {
-    order(low, high);
+    if (endsTurn()) yield;
+    yield* finish(order(low, high));
     if (high - low === 1) return;
     const middle = (low + high) >> 1;
-    if (!order(low, middle)) order(middle, high);
+    if (!(yield* finish(order(low, middle)))) yield* finish(order(middle, high));
     if (high - low === 2) return;
     const pivot = table.get(middle);
     swap(middle, high - 1);
     let i = low;
     for (let j = high - 1; ; swap(i, j)) {
-      while (isBefore(table.get(++i), pivot)) if (i > high) throw invalid();
-      while (isBefore(pivot, table.get(--j))) if (j < low) throw invalid();
+      for (let isRising = true; ; ) {
+        const result: Pausable<boolean> = isRising
+          ? isBefore(table.get(++i), pivot)
+          : isBefore(pivot, table.get(--j));
+        if (result instanceof Paused ? yield* finish(result) : result) {
+          if (isRising ? i > high : j < low) throw invalid();
+        } else if (isRising) isRising = false;
+        else break;
+      }
       if (j < i) break;
     }
     swap(high - 1, i);
     if (i - low < high - i) {
-      sort(table, isBefore, low, i - 1);
+      yield* sort(table, isBefore, low, i - 1);
       low = i + 1;
     } else {
-      sort(table, isBefore, i + 1, high);
+      yield* sort(table, isBefore, i + 1, high);
       high = i - 1;
     }
   }
 }
+
+const isFirstTrue = (results: readonly Value[]) => isTrue(results[0]);
 
 export const TABLE: Library = {
   getn: (args) => [tableAt(args, 0).length()],
@@ -92,9 +108,8 @@ export const TABLE: Library = {
     const compare = args[1] === undefined ? undefined : functionAt(args, 1);
     const isBefore = (a: Value, b: Value) => {
       spend(2);
-      return compare ? isTrue(call(compare, [a, b])[0]) : isLess(a, b, NATIVE);
+      return compare ? after(call(compare, [a, b]), isFirstTrue) : isLess(a, b, NATIVE);
     };
-    sort(table, isBefore, 1, table.length());
-    return NOTHING;
+    return after(start(sort(table, isBefore, 1, table.length())), () => NOTHING);
   },
 };

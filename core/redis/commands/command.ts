@@ -3,7 +3,7 @@
 
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
-import { type Resumable, runToCompletion } from './work.ts';
+import type { Resumable } from './work.ts';
 
 /**
  * What must be loaded of a command's keys before it runs: 'nothing' if it overwrites them, 'head' for their type and
@@ -26,8 +26,6 @@ export interface Command {
 }
 
 const COMMAND_STEPS = 60;
-/** The part of `COMMAND_STEPS` that is the cost of running a generator. */
-const GENERATOR_STEPS = 30;
 /** The extra cost of a command that throws. */
 export const FAILURE_STEPS = 800;
 
@@ -38,15 +36,6 @@ export function* runCommand(command: Command, space: Keyspace, args: readonly st
   space.work.spend(argumentSteps(args));
   const result = command.run(space, args);
   return isResumable(result) ? yield* result : result;
-}
-
-/** For scripts, which cannot pause. It saves the cost of a generator for the commands that are none. */
-export function runCommandAtOnce(command: Command, space: Keyspace, args: readonly string[]): Reply {
-  space.work.spend(argumentSteps(args) - GENERATOR_STEPS);
-  const result = command.run(space, args);
-  if (!isResumable(result)) return result;
-  space.work.spend(GENERATOR_STEPS);
-  return runToCompletion(result);
 }
 
 const isResumable = (result: Reply | Resumable<Reply>): result is Resumable<Reply> =>

@@ -5,6 +5,7 @@ import { type Command, type Commands, MANY } from './command.ts';
 import type { Keyspace } from './keyspace.ts';
 import { integerOf, RedisError, type Reply } from './reply.ts';
 import { isUtf8 } from './utf8.ts';
+import type { Resumable } from './work.ts';
 
 /** For each pattern, the keys of the namespace that match it. */
 export type Listings = readonly (readonly [pattern: string, keys: readonly string[]])[];
@@ -17,7 +18,7 @@ export interface ScriptCall {
   readonly listings: Listings;
 }
 
-type Evaluate = (space: Keyspace, call: ScriptCall) => Reply;
+type Evaluate = (space: Keyspace, call: ScriptCall) => Resumable<Reply>;
 
 let evaluate: Evaluate | undefined;
 
@@ -44,7 +45,12 @@ export function isValidKey(key: string): boolean {
   return key.length > 0 && key.length <= KEY_MAX_BYTES && isUtf8(key);
 }
 
-function run(space: Keyspace, args: readonly string[], isReadOnly: boolean, listings: Listings): Reply {
+function run(
+  space: Keyspace,
+  args: readonly string[],
+  isReadOnly: boolean,
+  listings: Listings,
+): Resumable<Reply> {
   if (evaluate === undefined) throw new Error('The interpreter of scripts was not loaded');
   const keys = keysIn(args);
   return evaluate(space, {

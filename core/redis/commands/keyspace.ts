@@ -4,6 +4,7 @@
 
 import { type Collections, copyOf, emptyCollection, sizeOf } from './collections.ts';
 import { wrongType } from './reply.ts';
+import type { ScanPages } from './scan-pages.ts';
 import { type Resumable, WorkMeter } from './work.ts';
 
 export interface Values {
@@ -89,6 +90,8 @@ export class Keyspace {
   random: () => number;
   /** Epoch microseconds, for TIME. Each job gets its own clock and its own `random` (job-inputs.ts). */
   timeUs = (): number => Math.floor(this.nowMs * 1_000);
+  /** For SCAN in the job's script. Only the isolate that has the client's request sets it. */
+  scanPages: ScanPages | undefined;
   readonly changes = new Map<string, Change>();
   /** Net growth of all strings. A short SETRANGE or COPY can add megabytes. */
   addedStringBytes = 0;

@@ -26,11 +26,11 @@ const compare = (a: Scored, b: Scored): number =>
 const compareSteps = ([member]: Scored): number => 2 + (member.length >> 8);
 
 /** The index of the first member that `isBefore` rejects. O(log members). */
-export function boundary(sorted: readonly Scored[], isBefore: (one: Scored) => boolean): number {
+export function boundary<T>(sorted: readonly T[], isBefore: (one: T) => boolean): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isBefore(sorted[middle] as Scored)) low = middle + 1;
+    if (isBefore(sorted[middle] as T)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -27,8 +27,6 @@ export class WorkLimitError extends RedisError {
 }
 
 export class WorkMeter {
-  /** While a script runs, steps are charged to this function instead, because the script has its own budget. */
-  payer: ((steps: number) => void) | null = null;
   #spent = 0;
   #limit = Number.POSITIVE_INFINITY;
   #turnEnd = TURN_STEPS;
@@ -39,11 +37,8 @@ export class WorkMeter {
   }
 
   spend(steps: number): void {
-    if (this.payer !== null) this.payer(steps);
-    else {
-      this.#spent += steps;
-      if (this.#spent > this.#limit) throw new WorkLimitError();
-    }
+    this.#spent += steps;
+    if (this.#spent > this.#limit) throw new WorkLimitError();
   }
 
   /** Fails at once if work of at least this size cannot be finished. */

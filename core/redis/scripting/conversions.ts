@@ -1,6 +1,6 @@
 // Converts Redis replies to Lua values (for `redis.call`) and Lua values to replies (for a script's result), by Redis's
 // rules for RESP2.
-import { allocate, chargeString, checkNesting, spend, unsupported } from '../../lua/budget.ts';
+import { allocate, chargeString, checkNesting, spend, surcharge, unsupported } from '../../lua/budget.ts';
 import { untilNul } from '../../lua/library/arguments.ts';
 import { toInt64 } from '../../lua/number-text.ts';
 import { Table, type Value } from '../../lua/values.ts';
@@ -14,7 +14,8 @@ export function oneLine(text: string): string {
 }
 
 export function valueOfReply(reply: PlainReply): Value {
-  spend(4);
+  spend(2);
+  surcharge(2);
   if (reply === null) return false;
   if (typeof reply !== 'object') return typeof reply === 'string' ? chargeString(reply) : reply;
   if ('status' in reply) return Table.of({ ok: reply.status });

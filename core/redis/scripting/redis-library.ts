@@ -6,6 +6,7 @@ import { type Args, untilNul } from '../../lua/library/arguments.ts';
 import { unsupportedFunctions } from '../../lua/library/globals.ts';
 import { numberText } from '../../lua/number-text.ts';
 import { toNumber, toText } from '../../lua/operators.ts';
+import { after, type Pausable } from '../../lua/pausing.ts';
 import { NOTHING, Table } from '../../lua/values.ts';
 import { plainReply, type Reply } from '../commands/reply.ts';
 import { valueOfReply } from './conversions.ts';
@@ -27,8 +28,16 @@ function errorReply(given: string): Table {
   return errorTable(`${code} ${/[^\r\n](?:[\s\S]*[^\r\n])?/.exec(message)?.[0] ?? ''}`);
 }
 
-export function redisLibrary(run: (request: readonly string[]) => Reply): Table {
-  const send = (args: Args): Reply => {
+const resultsOf = (reply: Reply): Args => [valueOfReply(plainReply(reply))];
+
+function resultsOrError(reply: Reply): Args {
+  const results = resultsOf(reply);
+  if (results[0] instanceof Table && results[0].get('err') !== undefined) throw new LuaError(results[0]);
+  return results;
+}
+
+export function redisLibrary(run: (request: readonly string[]) => Pausable<Reply>): Table {
+  const send = (args: Args): Pausable<Reply> => {
     if (args.length === 0)
       return { error: 'ERR Please specify at least one argument for this redis lib call' };
     const request = args.map((arg) => (typeof arg === 'number' ? chargeString(numberText(arg, 17)) : arg));
@@ -36,12 +45,8 @@ export function redisLibrary(run: (request: readonly string[]) => Reply): Table 
     return { error: 'ERR Lua redis lib command arguments must be strings or integers' };
   };
   return Table.readOnly({
-    call(args) {
-      const value = valueOfReply(plainReply(send(args)));
-      if (value instanceof Table && value.get('err') !== undefined) throw new LuaError(value);
-      return [value];
-    },
-    pcall: (args) => [valueOfReply(plainReply(send(args)))],
+    call: (args) => after(send(args), resultsOrError),
+    pcall: (args) => after(send(args), resultsOf),
     error_reply(args) {
       const text = onlyString(args);
       return [text === undefined ? errorTable(WRONG_ARGUMENTS) : errorReply(text)];

@@ -1,21 +1,21 @@
 // Executes the commands that one run of a Lua script sends through `redis.call`. It checks that they are allowed,
-// charges the script's budget, and collects the keys that were not loaded so that the script can be rerun with them.
-import { Abort, allocate, spend } from '../../lua/budget.ts';
+// charges the script's memory budget, and collects the keys that were not loaded so that the script can be rerun with them.
+import { Abort, allocate } from '../../lua/budget.ts';
 import { commandNamed, hasCommand, isRead } from '../command-table.ts';
-import { argumentSteps, type Command, FAILURE_STEPS, runCommandAtOnce } from '../commands/command.ts';
+import { argumentSteps, type Command, FAILURE_STEPS, runCommand } from '../commands/command.ts';
 import { isScript, isValidKey, type Listings, needsListing } from '../commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../commands/keyspace.ts';
 import { matching } from '../commands/pattern.ts';
 import { RedisError, type Reply } from '../commands/reply.ts';
-import { scanOptions } from '../commands/scan.ts';
-import { runToCompletion, WorkLimitError } from '../commands/work.ts';
+import { type ScanOptions, scanOptions } from '../commands/scan.ts';
+import { type Resumable, WorkLimitError } from '../commands/work.ts';
+import { checkCursor } from '../scan-cursors.ts';
+import { ScriptScans } from './script-scans.ts';
 
 /** A run stops after it has found this many keys that are not loaded. */
 const MISSING_MAX = 10_000;
 /** The cost of checking a command and counting what it allocates. */
 const CALL_STEPS = 10;
-/** Such commands are generators, which V8 runs slowly for most of the time that a script has. */
-const COLLECTION_WRITE_STEPS = 130;
 const MEMBER_BYTES = 64;
 
 const ALSO_READS = /^(PING|ECHO|TIME|TOUCH|SRANDMEMBER|HRANDFIELD)$/i;
@@ -37,6 +37,7 @@ export class ScriptCommands {
   readonly #space: Keyspace;
   readonly #isReadOnly: boolean;
   readonly #listings: ReadonlyMap<string, readonly string[]>;
+  #scans: ScriptScans | undefined;
 
   constructor(space: Keyspace, isReadOnly: boolean, listings: Listings) {
     this.#space = space;
@@ -44,24 +45,34 @@ export class ScriptCommands {
     this.#listings = new Map(listings);
   }
 
-  /** A command that fails gives its error as the reply. */
-  run(request: readonly string[]): Reply {
+  /** A command that fails gives its error as the reply. The transaction pays for the steps, not the script. */
+  *run(request: readonly string[]): Resumable<Reply> {
     const name = request[0] ?? '';
     const args = request.slice(1);
-    spend(CALL_STEPS + (name.length >> 3));
+    const { nowMs, random, work } = this.#space;
+    if (work.endsTurn()) yield;
+    work.spend(CALL_STEPS + (name.length >> 3));
     const known = this.#commands.get(name);
-    if (known === undefined && /^(KEYS|SCAN)$/i.test(name)) return this.#list(name.toUpperCase(), args);
-    return replyOrError(() => {
+    if (known === undefined && /^(KEYS|SCAN)$/i.test(name))
+      return yield* this.#list(name.toUpperCase(), args);
+    try {
       const command = known ?? this.#allowed(name, args);
       if (args.length < command.argumentsMin || args.length > command.argumentsMax) {
         throw new RedisError(WRONG_ARGUMENTS);
       }
       if (known === undefined) this.#commands.set(name, command);
       const keys = command.keysOf(args);
-      if (this.#areLoaded(keys)) return this.#metered(command, args, keys);
-      const { nowMs, random, work } = this.#space;
-      return runCommandAtOnce(command, new Keyspace(new Map(), nowMs, random, () => true, work), args);
-    });
+      if (this.#areLoaded(keys)) return yield* this.#metered(command, args, keys);
+      return yield* runCommand(command, new Keyspace(new Map(), nowMs, random, () => true, work), args);
+    } catch (error) {
+      return this.#errorReply(error);
+    }
+  }
+
+  #errorReply(error: unknown): Reply {
+    if (!(error instanceof RedisError) || error instanceof WorkLimitError) throw error;
+    this.#space.work.spend(FAILURE_STEPS);
+    return { error: error.message };
   }
 
   #allowed(name: string, args: readonly string[]): Command {
@@ -85,7 +96,7 @@ export class ScriptCommands {
       return true;
     } catch (error) {
       if (!(error instanceof KeysNotLoaded)) throw error;
-      spend(FAILURE_STEPS);
+      this.#space.work.spend(FAILURE_STEPS);
       // After a missing key, later keys may be computed from wrong data, so an invalid one must not get the script
       // rejected.
       const isGuess = this.missing.size > 0;
@@ -95,61 +106,59 @@ export class ScriptCommands {
     }
   }
 
-  /** Runs a command and charges the script for the memory that it adds. The command charges its steps itself. */
-  #metered(command: Command, args: readonly string[], keys: readonly string[]): Reply {
+  /** Runs a command and charges the script for the memory that it adds. */
+  *#metered(command: Command, args: readonly string[], keys: readonly string[]): Resumable<Reply> {
     const space = this.#space;
     const distinct = keys.length > 1 ? [...new Set(keys)] : keys;
-    const before = distinct.map((key) => space.changes.get(key));
+    const before = distinct.map((key) => ({ key, change: space.changes.get(key), stored: space.value(key) }));
     const { addedStringBytes, addedMembers } = space;
-    const reply = runCommandAtOnce(command, space, args);
+    const reply = yield* runCommand(command, space, args);
     allocate(Math.max(0, space.addedStringBytes - addedStringBytes));
     allocate(MEMBER_BYTES * Math.max(0, space.addedMembers - addedMembers));
-    for (let i = 0; i < distinct.length; i++) {
-      const latest = space.changes.get(distinct[i] as string);
-      if (latest === before[i]) continue;
+    for (const { key, change, stored } of before) {
+      const latest = space.value(key);
+      if (latest === stored || space.changes.get(key) === change) continue;
       allocate(MEMBER_BYTES);
-      if (latest?.type !== 'store' || latest.stored.kind === 'string') continue;
-      spend(COLLECTION_WRITE_STEPS);
       // One string may become many members, which share its memory only until they are encoded.
-      allocate(bytesIn(args));
+      if (latest !== null && latest.kind !== 'string') allocate(bytesIn(args));
     }
     return reply;
   }
 
-  /** Serves KEYS and SCAN from the listings, adjusted for uncommitted writes. SCAN returns all keys in one page. */
-  #list(name: string, args: readonly string[]): Reply {
-    spend(argumentSteps(args));
+  /** Serves KEYS and SCAN from what the edge has listed, adjusted for uncommitted writes. */
+  *#list(name: string, args: readonly string[]): Resumable<Reply> {
+    const space = this.#space;
+    space.work.spend(argumentSteps(args));
     if (name === 'KEYS' ? args.length !== 1 : args.length === 0) return { error: WRONG_ARGUMENTS };
-    const options = replyOrError(() =>
-      scanOptions(name === 'KEYS' ? ['MATCH', ...args] : args.slice(1), 'scan'),
-    );
-    if ('error' in options) return options;
-    if (name === 'SCAN' && args[0] !== '0') return { error: 'ERR invalid cursor' };
-    const { pattern, kind } = options;
+    const [cursor = '', ...words] = name === 'KEYS' ? ['0', 'MATCH', ...args] : args;
+    let options: ScanOptions;
+    try {
+      options = scanOptions(words, 'scan');
+      checkCursor(cursor);
+    } catch (error) {
+      return this.#errorReply(error);
+    }
+    const { pattern, kind, count } = options;
+    if (name === 'KEYS') return yield* this.#allKeys(pattern);
+    if (space.scanPages) this.#scans ??= new ScriptScans(space, space.scanPages);
+    // An edge of an earlier release sends its combiner all keys, and cannot continue a cursor.
+    const [next, keys] = this.#scans
+      ? yield* this.#scans.page(cursor, pattern, count)
+      : ['0', yield* this.#allKeys(pattern)];
+    if (kind === null || !this.#areLoaded(keys)) return [next, keys];
+    return [next, keys.filter((key) => space.entry(key)?.stored.kind === kind)];
+  }
+
+  *#allKeys(pattern: string): Resumable<string[]> {
     const listed = this.#listings.get(pattern);
     if (listed === undefined) throw needsListing(pattern);
-    spend(4 * listed.length);
     const { changes, work } = this.#space;
-    spend(4 * changes.size);
+    work.spend(4 * (listed.length + changes.size));
     const keys = new Set(listed);
-    for (const key of runToCompletion(matching(work, pattern, changes.keys()))) {
+    for (const key of yield* matching(work, pattern, changes.keys())) {
       if (changes.get(key)?.type === 'delete') keys.delete(key);
       else keys.add(key);
     }
-    let found = [...keys];
-    if (kind !== null && this.#areLoaded(found)) {
-      found = found.filter((key) => this.#space.entry(key)?.stored.kind === kind);
-    }
-    return name === 'KEYS' ? found : ['0', found];
-  }
-}
-
-function replyOrError<T>(run: () => T): T | { readonly error: string } {
-  try {
-    return run();
-  } catch (error) {
-    if (!(error instanceof RedisError) || error instanceof WorkLimitError) throw error;
-    spend(FAILURE_STEPS);
-    return { error: error.message };
+    return [...keys];
   }
 }

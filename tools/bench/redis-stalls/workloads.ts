@@ -33,6 +33,9 @@ const script = (name: string, text: string, setup?: Workload['setup']): Workload
   commands: () => [['EVAL', text, '1', 'zset']],
   mayBeRefused: true,
 });
+const FEEDS = times(500, (i) => `feed-${i}`);
+const POST = `for _, feed in ipairs(KEYS) do
+  redis.call('ZADD', feed, 5000, 'post') redis.call('ZREMRANGEBYRANK', feed, 0, -1001) end`;
 const SUM = 'local sum = 0 for i = 1, 200000 do sum = sum + i end return sum';
 
 export const WORKLOADS: readonly Workload[] = [
@@ -171,6 +174,22 @@ export const WORKLOADS: readonly Workload[] = [
     sortedSet,
   ),
   script('endless ranges', "while true do redis.call('ZRANGE', KEYS[1], 0, 0) end", sortedSet),
+  script(
+    'endless nested errors',
+    'local function f(n) f(n > 0 and n - 1) end while true do pcall(f, 300) end',
+  ),
+  script(
+    'a sort that sends commands',
+    `local function rank(member) return redis.call('ZRANK', KEYS[1], member) end
+    table.sort(redis.call('ZREVRANGE', KEYS[1], 0, -1), function(a, b) return rank(a) < rank(b) end)`,
+    sortedSet,
+  ),
+  {
+    name: 'Lua: a post to 500 feeds of 1,000 entries',
+    via: 'RESP',
+    setup: () => FEEDS.map((feed) => ['ZADD', feed, ...times(1_000, (i) => [`${i}`, `${i}`]).flat()]),
+    commands: () => [['EVAL', POST, `${FEEDS.length}`, ...FEEDS]],
+  },
   {
     name: '10 endless scripts',
     via: 'MULTI',

@@ -180,9 +180,11 @@ export class RedisStore {
   async #outcomeOf(job: QueuedJob): Promise<JobOutcome> {
     const { requests, keys, watched } = job;
     // Reads and WATCH transactions first try without the queue. A WATCH transaction that conflicts will most likely
-    // abort, and should not wait for that.
-    if (watched || keys.length === 0 || requests.every(([name = '']) => isRead(name))) {
-      const end = await runJobs(this.database, { jobs: [job], watched, givesUp: (losses) => losses > 1 });
+    // abort, and should not wait for that. A script that lists keys never queues, because a combiner lacks its pages.
+    const isListing = job.inputs.scanPages !== undefined;
+    if (watched || isListing || keys.length === 0 || requests.every(([name = '']) => isRead(name))) {
+      const givesUp = (losses: number) => losses > 1 && !isListing;
+      const end = await runJobs(this.database, { jobs: [job], watched, givesUp });
       if (end.type !== 'overtaken') return outcomesOf(end)[0] as JobOutcome;
     }
     return (await queuesOf(this.caller.edge).run(this.database, [job]))[0] as JobOutcome;

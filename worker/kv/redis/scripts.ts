@@ -2,14 +2,17 @@
 // SCAN, lists the keys and runs it again. The interpreter is in core/redis/scripting.
 import { EVAL_LISTED, patternToList } from '../../../core/redis/commands/eval.ts';
 import { OK, RedisError, type Reply, wrongArguments } from '../../../core/redis/commands/reply.ts';
+import { ScanPages } from '../../../core/redis/commands/scan-pages.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { checkReplyBytes, replyBytes } from '../../../core/redis/limits.ts';
 import type { Request } from '../../../core/redis/run.ts';
+import { addRange, keys, storeCursors } from './list-keys.ts';
 import { loadScripting } from './load-scripting.ts';
 import type { RedisStore } from './redis-store.ts';
 import { ScriptTexts } from './script-texts.ts';
 
-const LISTINGS_MAX = 16;
+/** Each pattern takes one, and so does each further range of a long SCAN. */
+const LISTINGS_MAX = 32;
 
 const textsOf = (store: RedisStore) => new ScriptTexts(store.caller, store.namespace);
 
@@ -38,31 +41,33 @@ export async function withScriptText(store: RedisStore, request: Request): Promi
   return request;
 }
 
-/** `list`: the keys that match a pattern. */
-export async function executeScript(
-  store: RedisStore,
-  original: Request,
-  list: (pattern: string) => Promise<string[]>,
-): Promise<Reply> {
+export async function executeScript(store: RedisStore, original: Request): Promise<Reply> {
   const request = await withScriptText(store, original);
   const listings: [pattern: string, keys: string[]][] = [];
   const inputs = newJobInputs(store.caller.edge.random);
-  for (;;) {
+  for (let round = 0; ; round++) {
     try {
-      return await store.run(
+      const reply = await store.run(
         listings.length === 0 ? request : [EVAL_LISTED, JSON.stringify(listings), ...request],
         inputs,
       );
+      if (inputs.scanPages) await storeCursors(store, inputs.scanPages);
+      return reply;
     } catch (error) {
       const pattern = patternToList(error);
       if (pattern === null) throw error;
-      if (listings.length === LISTINGS_MAX) {
+      if (round > LISTINGS_MAX) {
         throw new RedisError(
-          `ERR a script may list keys by at most ${LISTINGS_MAX} patterns: nothing was written`,
+          `ERR the script needs more than ${LISTINGS_MAX} listings of keys: nothing was written`,
         );
       }
-      listings.push([pattern, await list(pattern)]);
-      checkReplyBytes(replyBytes(listings));
+      // The first run may have been a combiner's, whose error does not tell SCAN from KEYS.
+      if (inputs.scanPages === undefined) inputs.scanPages = new ScanPages();
+      else if (inputs.scanPages.wanted) await addRange(store, inputs.scanPages, inputs.scanPages.wanted);
+      else {
+        listings.push([pattern, await keys(store, [pattern])]);
+        checkReplyBytes(replyBytes(listings));
+      }
     }
   }
 }

@@ -56,7 +56,7 @@ export interface StoreCaller {
 export interface StoreOptions {
   readonly group?: string | undefined;
   /** Entries that Roundel keeps for the namespace: in one shard, and out of reach of users, listings and exports. */
-  readonly own?: 'scripts';
+  readonly own?: 'scripts' | 'cursors';
   /** Default: linearizable. */
   readonly consistency?: Consistency | undefined;
   /** Supplies the client's bookmark, and records the log positions that each call has seen. */

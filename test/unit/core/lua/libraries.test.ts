@@ -7,12 +7,14 @@ import type { Library } from '../../../../core/lua/library/arguments.ts';
 import { CJSON } from '../../../../core/lua/library/cjson.ts';
 import { CMSGPACK } from '../../../../core/lua/library/cmsgpack.ts';
 import { STRING } from '../../../../core/lua/library/string.ts';
+import { finish } from '../../../../core/lua/pausing.ts';
 import { Table, type Value } from '../../../../core/lua/values.ts';
+import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 
 function call(library: Library, name: string, ...args: Value[]): readonly Value[] {
   resetBudget();
   unwind(0);
-  return library[name]?.(args) ?? [];
+  return runToCompletion(finish(library[name]?.(args) ?? []));
 }
 
 const holds = <T>(inputs: fc.Arbitrary<T>, check: (input: T) => void) =>

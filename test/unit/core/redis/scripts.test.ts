@@ -12,6 +12,7 @@ import { ScriptsInMemory } from '../../../support/scripts-in-memory.ts';
 const error = (pattern: RegExp) => ({ error: expect.stringMatching(pattern) });
 
 const STEPS = /limit of 10000000 steps/;
+const WORK = /limit of 100000000 steps/;
 const MEMORY = /limit of 33554432 bytes of memory/;
 const LARGE = "local s = ('a'):rep(2^20)";
 const SET_OF =
@@ -34,11 +35,11 @@ describe('a limit ends the script in spite of pcall, and nothing is written', ()
       'local t = {} for i = 1, 1e4 do t[-i] = 1 t[-i] = nil end for i = 1, 1e4 do next(t) end',
       STEPS,
     ],
-    ['costly commands', `${SET_OF} for i = 1, 2000 do redis.call('sintercard', 2, 'set', 'set') end`, STEPS],
+    ['costly commands', `${SET_OF} for i = 1, 2000 do redis.call('sintercard', 2, 'set', 'set') end`, WORK],
     [
       'a costly pattern',
-      `${SET_OF} redis.call('sscan', 'set', 0, 'match', '*[' .. ('x'):rep(1e4) .. ']')`,
-      STEPS,
+      `${SET_OF} redis.call('sscan', 'set', 0, 'match', '*[' .. ('x'):rep(1e5) .. ']')`,
+      WORK,
     ],
     ['string.rep', "('x'):rep(2^30)", MEMORY],
     ['doubling', "local s = 'x' while true do s = s .. s end", MEMORY],
