@@ -12,13 +12,13 @@ export interface BucketIndex {
 }
 
 /**
- * Indexes positions, which may be in any order, by their top `bits` bits: where each bucket will start after sorting.
- * O(n).
+ * Indexes positions, which may be in any order, by their top `bits` bits after the `commonBits` that are equal in all:
+ * where each bucket will start after sorting. O(n).
  */
-export function bucketIndex(positions: Uint32Array, bits: number): BucketIndex {
+export function bucketIndex(positions: Uint32Array, bits: number, commonBits = 0): BucketIndex {
   const starts = new Uint32Array(2 ** bits + 1);
   const shift = 32 - bits;
-  for (let i = 0; i < positions.length; i++) starts[(positions[i]! >>> shift) + 1]!++;
+  for (let i = 0; i < positions.length; i++) starts[((positions[i]! << commonBits) >>> shift) + 1]!++;
   for (let i = 1; i < starts.length; i++) starts[i]! += starts[i - 1]!;
   return { bits, starts };
 }
@@ -38,15 +38,16 @@ const PER_BUCKET = 4;
 export function bucketSort(
   positions: Uint32Array,
   payload: Uint16Array,
+  commonBits = 0,
 ): { positions: Uint32Array; payload: Uint16Array } {
   const count = positions.length;
-  const { bits, starts: next } = bucketIndex(positions, bucketBits(count, PER_BUCKET));
+  const { bits, starts: next } = bucketIndex(positions, bucketBits(count, PER_BUCKET), commonBits);
   const shift = 32 - bits;
   const sorted = new Uint32Array(count);
   const carried = new Uint16Array(count);
   for (let i = 0; i < count; i++) {
     const position = positions[i]!;
-    const bucket = position >>> shift;
+    const bucket = (position << commonBits) >>> shift;
     const index = next[bucket]!;
     next[bucket] = index + 1;
     sorted[index] = position;

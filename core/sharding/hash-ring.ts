@@ -13,19 +13,12 @@
 // but each probe costs as much as the one lookup here. Maglev moves other keys too. With jump hash, only the last
 // node can be removed.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
-import { bucketBits, bucketIndex, bucketSort } from './bucket-sort.ts';
-import { hashKey, mix32 } from './key-hash.ts';
-import { ringSegments } from './ring-segments.ts';
-import { walkRing } from './ring-walk.ts';
+import { RingPoints } from './ring-points.ts';
+import { forEachSegment } from './ring-segments.ts';
+import { ownerOf, walkRing } from './ring-walk.ts';
 
 const POINTS_MIN = 32;
 const POINTS_MAX = 16_384;
-
-/**
- * Segments in each bucket. Comparing some of them within one cache line costs less than the cache misses of a larger
- * index.
- */
-const SEGMENTS_PER_BUCKET = 16;
 
 export interface RingNode {
   /** Decides where the points are. Unique within the ring. */
@@ -47,9 +40,9 @@ export interface HashRing {
   readonly pointCount: number;
   /** Memory used by the tables. */
   readonly bytes: number;
-  /** The exact share of all hashes that each node owns, by index. */
+  /** The exact share of all hashes that each node owns, by index. O(points) when first read. */
   readonly shares: readonly number[];
-  /** Index of the node that owns a 32-bit hash; −1 if there are no nodes. O(1); allocates nothing. */
+  /** Index of the node that owns a 32-bit hash; −1 if there are no nodes. O(1) for weights of similar size. */
   locate(hash: number): number;
   /**
    * All nodes: first the one from `locate`, then each time the node that would own the hash if those
@@ -73,8 +66,8 @@ export function pointsForMaxShare(maxShare: number): number {
 }
 
 /**
- * The order of the nodes does not matter. At most 65,535 nodes. O(points): about 17 KB and 0.1 ms for each node
- * by default with equal weights, about three times that otherwise.
+ * The order of the nodes does not matter. At most 65,535 nodes. O(points): by default about 11 KB and 0.02 ms for
+ * each node.
  */
 export function buildHashRing(nodes: readonly RingNode[], options: RingOptions): HashRing {
   const pointsEach = options.pointsPerNode ?? pointsForMaxShare(options.maxShare);
@@ -85,53 +78,23 @@ export function buildHashRing(nodes: readonly RingNode[], options: RingOptions):
   const nodeOfRank = nodes.map((_, index) => index);
   nodeOfRank.sort((a, b) => (nodes[a]!.id < nodes[b]!.id ? -1 : 1));
   const ranked = nodeOfRank.map((index) => nodes[index]!);
-  const weights = Float64Array.from(ranked, (node) => node.weight);
-  const unweighted = weights.every((weight) => weight === weights[0]);
-
-  const { positions, payload: owners } = ringPoints(ranked, pointsEach, options.seed);
-  const pointWeights = unweighted ? null : new Float64Array(owners.length);
-  if (pointWeights) for (let i = 0; i < owners.length; i++) pointWeights[i] = weights[owners[i]!]!;
-  const segments =
-    count === 0 ? { ends: positions, points: positions } : ringSegments(positions, pointWeights);
-
-  // One number for each segment: the bits of its end that its bucket does not determine, then the rank of its owner.
-  const segmentCount = segments.ends.length;
-  const bits = Math.max(bucketBits(segmentCount, SEGMENTS_PER_BUCKET), bucketBits(count + 1, 1));
-  const { starts } = bucketIndex(segments.ends, bits);
-  const table = new Uint32Array(segmentCount);
-  const arcs = new Array<number>(count).fill(0);
-  let from = 0;
-  for (let i = 0; i < segmentCount; i++) {
-    const end = segments.ends[i]!;
-    const owner = owners[segments.points[i]!]!;
-    table[i] = (end << bits) | owner;
-    arcs[nodeOfRank[owner]!]! += end + 1 - from;
-    from = end + 1;
-  }
-
-  const shift = 32 - bits;
-  const ownerMask = 2 ** bits - 1;
-  function locateRank(hash: number): number {
-    const bucket = hash >>> shift;
-    const low = (hash << bits) >>> 0;
-    const next = starts[bucket + 1]!;
-    let i = starts[bucket]!;
-    // Finds the first segment that ends at or after the hash. It is in this bucket, or the first one of a later
-    // bucket.
-    while (i < next && table[i]! < low) i++;
-    return table[i]! & ownerMask;
-  }
+  const points = new RingPoints(ranked, pointsEach, options.seed);
+  const { positions, owners, weights } = points;
+  let shares: number[] | null = count === 0 ? [] : null;
 
   return {
     pointCount: positions.length,
-    bytes: table.byteLength + starts.byteLength + positions.byteLength + owners.byteLength,
-    shares: arcs.map((arc) => arc / 2 ** 32),
-    locate: (hash) => (count === 0 ? -1 : nodeOfRank[locateRank(hash)]!),
+    bytes: points.bytes,
+    get shares() {
+      shares ??= sharesOf(points, nodeOfRank);
+      return shares;
+    },
+    locate: (hash) => (count === 0 ? -1 : nodeOfRank[ownerOf(points, hash)]!),
     *order(hash) {
       if (count === 0) return;
-      const first = locateRank(hash);
+      const first = ownerOf(points, hash);
       yield nodeOfRank[first]!;
-      for (const rank of walkRing({ positions, owners, weights }, hash, first)) yield nodeOfRank[rank]!;
+      for (const rank of walkRing(points, hash, first)) yield nodeOfRank[rank]!;
     },
     costs(hash) {
       const costs = new Array<number>(count).fill(Number.POSITIVE_INFINITY);
@@ -147,19 +110,12 @@ export function buildHashRing(nodes: readonly RingNode[], options: RingOptions):
   };
 }
 
-/** The points of all nodes in ascending order, each with the rank of its owner. */
-function ringPoints(ranked: readonly RingNode[], pointsEach: number, seed: number) {
-  const positions = new Uint32Array(ranked.length * pointsEach);
-  const owners = new Uint16Array(positions.length);
-  let filled = 0;
-  for (const [rank, { id }] of ranked.entries()) {
-    // Two hashes of the id, so that two nodes differ even if their first hashes are equal.
-    const first = hashKey(id, seed);
-    const second = hashKey(id, ~seed);
-    for (let point = 0; point < pointsEach; point++) {
-      positions[filled] = mix32(mix32(first + Math.imul(point, 0x9e3779b9)) ^ second);
-      owners[filled++] = rank;
-    }
-  }
-  return bucketSort(positions, owners);
+function sharesOf(points: RingPoints, nodeOfRank: readonly number[]): number[] {
+  const shares = nodeOfRank.map(() => 0);
+  let from = 0;
+  forEachSegment(points, (end, point) => {
+    shares[nodeOfRank[points.owners[point]!]!]! += (end + 1 - from) / 2 ** 32;
+    from = end + 1;
+  });
+  return shares;
 }

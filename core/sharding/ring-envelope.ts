@@ -1,4 +1,4 @@
-// Helps to build the weighted consistent-hash ring (hash-ring.ts): finds, for every position on the ring, the point
+// Helps to divide a weighted ring into segments (ring-segments.ts): finds, for every position on the ring, the point
 // (virtual node) ahead with the lowest cost. A point at p of a node with weight w costs a key at h the distance from h
 // up to p, divided by w. Going backwards from the end of the ring, the cost of each point is a line that rises by 1/w
 // with each step, so the cheapest points form the lower envelope of these lines: heavy nodes rise slowly and take over

@@ -1,40 +1,63 @@
-// Lists a key's fallback nodes on the consistent-hash ring (hash-ring.ts), in order of preference. It goes along the
-// ring from the key's position in both directions, nearest point first, and returns each node as soon as no point
-// further away can cost less. Used only if the first choice cannot be used.
+// Searches a consistent-hash ring (hash-ring.ts) from a key's position in both directions, nearest point first, until no
+// point further away can cost less. This finds the key's owner, and its fallback nodes in order of preference.
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
+import type { RingPoints } from './ring-points.ts';
 
-export interface RingPoints {
-  /** Ascending. */
-  readonly positions: Uint32Array;
-  /** Rank of each point's node. */
-  readonly owners: Uint16Array;
-  /** By rank, above 0. */
-  readonly weights: Float64Array;
+const TURN = 2 ** 32;
+
+/**
+ * The rank of the hash's owner on a ring with points. It rounds as ring-segments.ts does, so that both agree at every border. The expected
+ * number of steps is about twice the largest weight divided by the mean weight.
+ */
+export function ownerOf(points: RingPoints, hash: number): number {
+  const { owners, weights, isWeighted } = points;
+  const target = hash >>> 0;
+  let right = points.firstFrom(target);
+  let left = (isWeighted ? points.firstFrom((target + 1) >>> 0) : right) - 1;
+  if (left < 0) left += owners.length;
+  if (isWeighted) {
+    right = cheapestFrom(points, right, 1, target);
+    left = cheapestFrom(points, left, -1, target);
+  }
+  const leftAt = target - ((target - points.positionAt(left)) >>> 0);
+  const rightAt = target + ((points.positionAt(right) - target) >>> 0);
+  const pull = isWeighted
+    ? weights[owners[left]!]! / (weights[owners[left]!]! + weights[owners[right]!]!)
+    : 0.5;
+  return owners[target <= leftAt + (rightAt - leftAt) * pull ? left : right]!;
 }
 
-/** Index of the first position at or after `target`; the length if there is none. O(log n). */
-function firstAtOrAfter(positions: Uint32Array, target: number): number {
-  let low = 0;
-  let high = positions.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (positions[middle]! < target) low = middle + 1;
-    else high = middle;
+/** The cheapest point in one direction, beginning with the nearest. It compares as ring-envelope.ts does. */
+function cheapestFrom(points: RingPoints, nearest: number, step: 1 | -1, target: number): number {
+  const { owners, weights, weightMax } = points;
+  // The way back is the way ahead on the mirrored ring.
+  const from = step === 1 ? target : TURN - 1 - target;
+  let cheapest = nearest;
+  let cheapestAt = 0;
+  let cheapestWeight = 0;
+  for (let point = nearest; ; point += step) {
+    if (point < 0 || point === owners.length) point -= step * owners.length;
+    const at = from + (((points.positionAt(point) - target) * step) >>> 0);
+    const weight = weights[owners[point]!]!;
+    const gain = weight - cheapestWeight;
+    if (point === nearest || (gain > 0 && from < (cheapestAt * weight - at * cheapestWeight) / gain)) {
+      cheapest = point;
+      cheapestAt = at;
+      cheapestWeight = weight;
+    }
+    if (weight === weightMax || (at - from - 1) * cheapestWeight > (cheapestAt - from) * weightMax)
+      return cheapest;
   }
-  return low;
 }
 
 /**
  * Every rank except `owner`, in ascending order of cost for the hash (distance to the nearest point divided by the
  * weight). With equal weights one step along the ring settles each point. At most O(points) in all.
  */
-export function* walkRing(
-  { positions, owners, weights }: RingPoints,
-  hash: number,
-  owner: number,
-): Iterable<number> {
+export function* walkRing(points: RingPoints, hash: number, owner: number): Iterable<number> {
+  const { owners, weights } = points;
   const target = hash >>> 0;
-  const pointCount = positions.length;
+  const pointCount = owners.length;
   const costs = new Float64Array(weights.length).fill(Number.POSITIVE_INFINITY);
   const heaviestFirst = Uint16Array.from(weights.keys()).sort((a, b) => weights[b]! - weights[a]!);
   /** −1 = already returned. */
@@ -42,12 +65,11 @@ export function* walkRing(
   let heaviest = 0;
   let found: number[] = [];
 
-  const start = firstAtOrAfter(positions, target);
-  let ahead = start % pointCount;
-  let behind = (start + pointCount - 1) % pointCount;
+  let ahead = points.firstFrom(target);
+  let behind = (ahead + pointCount - 1) % pointCount;
   for (let taken = 0; taken < pointCount; taken++) {
-    const distanceAhead = (positions[ahead]! - target) >>> 0;
-    const distanceBehind = (target - positions[behind]!) >>> 0;
+    const distanceAhead = (points.positionAt(ahead) - target) >>> 0;
+    const distanceBehind = (target - points.positionAt(behind)) >>> 0;
     const distance = Math.min(distanceAhead, distanceBehind);
 
     // Nodes not found yet are at least this far away, and at most as heavy as the heaviest of them.

@@ -3,10 +3,8 @@ import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
 import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
 
-const BYTES_PER_POINT = 10.3;
-/** Unequal weights split the ring into more segments. */
-const WEIGHTED_FACTOR = 1.2;
-/** About 1,200 backends with the default `maxShare`. */
+const BYTES_PER_POINT = 6.75;
+/** About 1,850 backends with the default `maxShare`. */
 const MEGABYTES_MAX = 20;
 
 /** One warning, at the largest ring. O(backends). */
@@ -37,11 +35,10 @@ export function warnAboutRingSizes({ pools }: Config, warn: ReportIssue): void {
 /** `bytesPerPoint` is the memory that one more point for every backend takes. */
 function ringOf({ backends, preferRegion }: Pool): { backendCount: number; bytesPerPoint: number } {
   const onRing = backends.filter(({ weight }) => weight > 0);
-  const isWeighted = onRing.some(({ weight }) => weight !== onRing[0]?.weight);
   // Each tier by distance has a ring besides the one for requests from an unknown region.
   const copies = preferRegion && new Set(onRing.map(({ region }) => region)).size > 1 ? 2 : 1;
   return {
     backendCount: onRing.length,
-    bytesPerPoint: onRing.length * copies * BYTES_PER_POINT * (isWeighted ? WEIGHTED_FACTOR : 1),
+    bytesPerPoint: onRing.length * copies * BYTES_PER_POINT,
   };
 }

@@ -1,5 +1,5 @@
-// Keeps the hash rings and Maglev tables of one pool across versions of its configuration. A large one takes a second
-// to build, so it is built only when a key is first looked up in it, and again only if its own inputs change.
+// Keeps the hash rings and Maglev tables of one pool across versions of its configuration. A large one takes tens of
+// milliseconds, so it is built only when a key is first looked up in it, and again only if its own inputs change.
 import { keepOnly } from '../keep-only.ts';
 import type { BalancerBackend, BalancerParameters } from './balancer.ts';
 import { eligibleBackends } from './eligible-backends.ts';

@@ -214,34 +214,34 @@ describe('the memory of hash rings', () => {
     ['equal', () => ({})],
     ['unequal', (n) => ({ weight: n % 2 ? 100 : 1 })],
   ])('is reported as it is with %s weights', { tags: 'slow' }, (_, each) => {
-    const backends = Array.from({ length: 130 }, (_, n) => ({ id: `b${n}`, weight: 1, ...each(n) }));
-    const [warning = ''] = warnings(pool(130, 1.01, each));
-    const reported = /maxShare is 1.01, so the hash ring of 130 backends takes about (\d+) MB/.exec(warning);
+    const backends = Array.from({ length: 200 }, (_, n) => ({ id: `b${n}`, weight: 1, ...each(n) }));
+    const [warning = ''] = warnings(pool(200, 1.01, each));
+    const reported = /maxShare is 1.01, so the hash ring of 200 backends takes about (\d+) MB/.exec(warning);
     const { bytes } = buildHashRing(backends, { maxShare: 1.01, seed: 0 });
     expect((Number(reported?.[1]) * 1e6) / bytes).toBeCloseTo(1, 1);
   });
 
   it('names the lowest `maxShare` that is enough', () => {
-    expect(warnings(pool(400, 1.01))).toEqual(containing('raise it to 1.06, or'));
-    expect([warnings(pool(400, 1.05)).length, warnings(pool(400, 1.06))]).toEqual([1, []]);
+    expect(warnings(pool(400, 1.01))).toEqual(containing('raise it to 1.05, or'));
+    expect([warnings(pool(400, 1.04)).length, warnings(pool(400, 1.05))]).toEqual([1, []]);
   });
 
   it('counts only backends that are on a ring', () => {
-    expect(warnings(pool(130, 1.01, (n) => ({ weight: n < 100 ? 1 : 0 })))).toEqual([]);
-    const maglev = { ...pool(130, 1.01), strategy: { type: 'maglev', maxShare: 1.01 } };
+    expect(warnings(pool(200, 1.01, (n) => ({ weight: n < 100 ? 1 : 0 })))).toEqual([]);
+    const maglev = { ...pool(200, 1.01), strategy: { type: 'maglev', maxShare: 1.01 } };
     expect(warnings(maglev)).toEqual(containing('has no effect'));
   });
 
   it('counts the rings of regions', () => {
     const regional = pool(100, 1.01, (n) => ({ region: n % 2 ? 'weur' : 'enam' }));
-    expect(warnings({ ...regional, preferRegion: true })).toEqual(containing('about 34 MB'));
+    expect(warnings({ ...regional, preferRegion: true })).toEqual(containing('about 22 MB'));
     expect(warnings({ ...regional, preferRegion: false })).toEqual([]);
   });
 
   it('adds up the pools, and warns at the largest', () => {
     const both = (maxShare: number) =>
       warningsOf({
-        pools: { a: pool(60, maxShare), b: pool(100, maxShare) },
+        pools: { a: pool(90, maxShare), b: pool(150, maxShare) },
         routes: ['a', 'b'].map((id) => ({ id, match: { paths: [`/${id}/*`] }, pool: id })),
       });
     expect(both(1.01)).toEqual([

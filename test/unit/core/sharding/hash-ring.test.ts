@@ -1,5 +1,6 @@
 // The consistent hash ring against its definition (the cheapest node owns the key), which keys move, and its
 // evenness.
+import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
@@ -10,6 +11,8 @@ import {
   type RingNode,
 } from '../../../../core/sharding/hash-ring.ts';
 import { hashKey } from '../../../../core/sharding/key-hash.ts';
+import { RingPoints } from '../../../../core/sharding/ring-points.ts';
+import { forEachSegment } from '../../../../core/sharding/ring-segments.ts';
 
 const DEFAULTS = { maxShare: 1.1, seed: 0 };
 
@@ -165,6 +168,58 @@ describe('a hash ring', () => {
     const nodes = [...twins, 'other', 'another'].map((id) => ({ id, weight: 1 }));
     expect(Math.min(...buildHashRing(nodes, DEFAULTS).shares)).toBeGreaterThan(0.23);
   });
+});
+
+describe.each([
+  { weights: [1], digest: 'b460705b130cf021' },
+  { weights: [1, 2, 4], digest: '68e9b840479b58fe' },
+  { weights: [0.1, 0.3, 0.7, 0.2], digest: '00cc8d4759f671ee' },
+  { weights: [1000, ...Array<number>(29).fill(1)], digest: '8e215180dadde94e' },
+])('a ring with the weights $weights.0, $weights.1, …', ({ weights, digest }) => {
+  const nodes = Array.from({ length: 30 }, (_, i) => ({
+    id: `n${10 + i}`,
+    weight: weights[i % weights.length] ?? 0,
+  }));
+
+  it('assigns keys and fallbacks as release 0.3.0 does, which may run beside it', () => {
+    const ring = buildHashRing(nodes, DEFAULTS);
+    const orders = sampleHashes(2000).map((hash) => {
+      const [first, second, third] = ring.order(hash);
+      return [first, second, third];
+    });
+    expect(
+      createHash('sha256')
+        .update(JSON.stringify([orders, ring.shares]))
+        .digest('hex')
+        .slice(0, 16),
+    ).toBe(digest);
+  });
+
+  it('locates both ends of every segment at its owner', () => {
+    const ring = buildHashRing(nodes, { ...DEFAULTS, pointsPerNode: 400 });
+    const points = new RingPoints(nodes, 400, DEFAULTS.seed);
+    const wrong: number[] = [];
+    let from = 0;
+    forEachSegment(points, (end, point) => {
+      if (end >= from)
+        wrong.push(...[from, end].filter((hash) => ring.locate(hash) !== points.owners[point]));
+      from = end + 1;
+    });
+    expect([from, wrong]).toEqual([2 ** 32, []]);
+  });
+});
+
+it('a lookup sorts only the part of the ring that it needs', () => {
+  const points = new RingPoints(equalNodes(100), 1600, 0);
+  const { positions } = points;
+  const unsortedRatio = () =>
+    positions.filter((at, i) => at < (positions[i - 1] ?? 0)).length / positions.length;
+  const found = points.positionAt(points.firstFrom(2 ** 31 + 5));
+  // In random order, every second point is below the one before it.
+  expect(unsortedRatio()).toBeCloseTo(0.5, 1);
+  points.sortAll();
+  expect(unsortedRatio()).toBe(0);
+  expect(found).toBe(positions.find((at) => at >= 2 ** 31 + 5));
 });
 
 describe('a change of the nodes', () => {
