@@ -1,5 +1,7 @@
 // `npm run bench`: all labs, in a clone of the repository.
 import { runBench } from './command-line.ts';
 import { LABS } from './labs.ts';
+import { withGoals } from './with-goals.ts';
 
-await runBench('bench', LABS, process.argv.slice(2));
+const labs = Object.entries(LABS).map(([name, lab]) => [name, withGoals(name, lab)] as const);
+await runBench('bench', Object.fromEntries(labs), process.argv.slice(2));

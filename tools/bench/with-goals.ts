@@ -1,4 +1,5 @@
-// Adds `--goals` to a lab that users run too. Its report leaves out the goals of development unless they are asked for.
+// Adds `--goals` to a lab: the command fails if a goal is missed. A lab that users run too leaves the goals of
+// development out of its report unless they are asked for.
 import type { Lab } from './define-lab.ts';
 import { goalsPlot } from './report/goals-plot.ts';
 import { numbersTable } from './report/numbers-table.ts';
@@ -8,12 +9,19 @@ export function withGoals(name: string, lab: Lab): Lab {
     ...lab,
     addOptions(command) {
       lab.addOptions?.(command);
-      command.option('--goals', 'also show the goals of development, and whether they are met');
+      if (!command.options.some(({ long }) => long === '--goals'))
+        command.option('--goals', 'show the goals of development, and exit with 1 if one is missed');
     },
     async run(flags, own: { readonly goals?: boolean }) {
       const result = await lab.run(flags, own);
-      const { numbers = [] } = result.report;
-      if (!own.goals || numbers.length === 0) return result;
+      if (!own.goals) return result;
+      const isShown = result.numbers.length > 0;
+      const numbers = isShown ? result.numbers : (result.report.numbers ?? []);
+      for (const { figure } of numbers.filter(({ met }) => met === false)) {
+        flags.progress(`goal missed: ${figure}`);
+        process.exitCode = 1;
+      }
+      if (isShown || numbers.length === 0) return result;
       const plot = goalsPlot(name, numbers);
       const plots = plot ? [...result.plots, plot] : result.plots;
       return { ...result, numbers, plots, table: `${result.table}\n\n${numbersTable(numbers)}` };

@@ -11,7 +11,7 @@ const PLAN = {
   whole: { rounds: 12, roundMs: 1_500, warmUpMs: 5_000 },
 };
 const BASE = 'open hit';
-const GOAL_CPU_RATIO = 2.5;
+const GOAL_CPU_RATIO = 3.1;
 const ORIGIN = 'tools/bench/harness/plain-origin.ts';
 
 export function runForwardAuth(options: LabOptions): Promise<SingleComparison<'forward-auth'>> {

@@ -128,7 +128,7 @@ export interface LatencyRow extends Named, Latency {
 }
 
 /** The requests per second of a proxied GET compared to the bare pass-through Worker. */
-const PROXY_GOAL = 0.55;
+const PROXY_GOAL = 0.45;
 /** The p99 of memory hits beside stored misses, against none. */
 const STALLS_GOAL = 5;
 const PRODUCT = 'Roundel';

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
 import { InputError } from '../support/input-error.ts';
 import { namedList, numberList, numberWithin } from '../support/list-options.ts';
-import { PAGES, STALLS, WITH_GOALS, WORKLOADS, type Workload } from './workloads.ts';
+import { PAGES, SMALL, STALLS, WITH_GOALS, WORKLOADS, type Workload } from './workloads.ts';
 
 type StrategyType = (typeof STRATEGY_TYPES)[number];
 
@@ -31,11 +31,13 @@ export interface LiveInputs {
 
 const STRATEGIES: readonly StrategyType[] = ['round-robin', 'least-requests', 'consistent-hash', 'peak-ewma'];
 const STRATEGIES_QUICK: readonly StrategyType[] = ['round-robin', 'consistent-hash'];
+/** All labs together have two minutes. */
+const WORKLOADS_QUICK = SMALL.filter(({ name }) => name !== 'constant');
 const CONNECTIONS: readonly number[] = [32];
 const RATES: readonly number[] = [200, 1_000];
-const RATES_QUICK: readonly number[] = [300];
+const RATES_QUICK: readonly number[] = [500];
 const PLAN = { rounds: 5, roundMs: 500 };
-const PLAN_QUICK = { rounds: 2, roundMs: 400 };
+const PLAN_QUICK = { rounds: 2, roundMs: 300 };
 
 /** "none" skips that half of the lab. */
 const orNone = (parse: (text: string) => number[]) => (text: string) => (text === 'none' ? [] : parse(text));
@@ -53,11 +55,14 @@ export function addLiveOptions(command: Command): void {
   command
     .option(
       '--workload <list>',
-      'which of the workloads below (default: all; --quick without stalls)',
+      `which of the workloads below (default: all; --quick ${WORKLOADS_QUICK.map(({ name }) => name).join()})`,
       namedList('workload', WORKLOADS),
     )
     .addOption(
-      new Option('--goals', 'only the workloads that have a CPU goal, and stalls').conflicts('workload'),
+      new Option(
+        '--goals',
+        'only the workloads that have a CPU goal, and stalls; exit with 1 if a goal is missed',
+      ).conflicts('workload'),
     )
     .option(
       '--strategy <list>',
@@ -106,9 +111,7 @@ export function liveInputs(flags: LiveFlags, quick: boolean): LiveInputs {
     throw new InputError('These workloads are measured in the closed loop only, which needs connections.');
   }
   return {
-    workloads:
-      flags.workload ??
-      (flags.goals ? WITH_GOALS : quick ? WORKLOADS.filter((one) => one !== STALLS) : WORKLOADS),
+    workloads: flags.workload ?? (flags.goals ? WITH_GOALS : quick ? WORKLOADS_QUICK : WORKLOADS),
     strategies: flags.strategy?.map(({ name }) => name) ?? (quick ? STRATEGIES_QUICK : STRATEGIES),
     connections: flags.connections ?? CONNECTIONS,
     rates: flags.rate ?? (flags.goals ? [] : quick ? RATES_QUICK : RATES),

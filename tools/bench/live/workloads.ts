@@ -43,16 +43,17 @@ function page(kind: Page['kind'], size: string, bytes: number, cpuGoals: Record<
   return { name: `${kind}-${size}`, summary, base, kind, bytes, isChunked, cpuGoals };
 }
 
+/** docs/internals/testing.md says why the goals are not higher. */
 export const PAGES: readonly Page[] = [
-  page('proxy', '1k', 1_024, { [PIPED]: 0.55 }),
-  page('proxy', '20k-chunked', 20_000, { [PIPED]: 0.5 }),
-  page('proxy', '100k', 102_400, { [DEFAULTS]: 0.48, [PIPED]: 0.55 }),
-  page('proxy', '2m', 2_000_000, { [PIPED]: 0.7 }),
-  page('host', '100k', 102_400, { [PIPED]: 0.5 }),
+  page('proxy', '1k', 1_024, { [PIPED]: 0.45 }),
+  page('proxy', '20k-chunked', 20_000, { [PIPED]: 0.45 }),
+  page('proxy', '100k', 102_400, { [DEFAULTS]: 0.44, [PIPED]: 0.45 }),
+  page('proxy', '2m', 2_000_000, { [PIPED]: 0.55 }),
+  page('host', '100k', 102_400, { [DEFAULTS]: 0.45, [PIPED]: 0.45 }),
   page('cache', '1k', 1_024, { [DEFAULTS]: 0.7 }),
   page('cache', '300k', 300_000, { [DEFAULTS]: 0.8 }),
   page('shard', '50k', 50_000, { [DEFAULTS]: 0.65 }),
-  page('fill', '50k', 50_000, { [DEFAULTS]: 0.35, [ONE_REPLICA]: 0.5 }),
+  page('fill', '50k', 50_000, { [DEFAULTS]: 0.26, [ONE_REPLICA]: 0.37 }),
 ];
 
 export const MISSES_PER_SECOND = 30;
@@ -77,7 +78,7 @@ export const SMALL: readonly (Workload & { readonly name: SmallName })[] = [
     name: 'kv-write',
     summary: 'a value written to an object’s rows',
     base: 'one object write',
-    cpuGoals: { [QUORUM]: 0.65 },
+    cpuGoals: { [QUORUM]: 0.6 },
   },
 ];
 

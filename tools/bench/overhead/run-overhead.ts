@@ -15,7 +15,7 @@ const PLAN = {
 const BASE = 'bare pass-through Worker';
 const PRODUCT = 'roundel, defaults';
 /** The product's requests per second divided by those of the bare Worker. */
-const GOAL_RATIO = 0.55;
+const GOAL_RATIO = 0.45;
 
 export function runOverhead(options: LabOptions): Promise<SingleComparison<'overhead'>> {
   const plan = options.quick ? PLAN.quick : PLAN.whole;

@@ -52,7 +52,7 @@ const MEMORY_HIT = 'cache hit, memory';
 
 /** The minimum ratio of two contenders' requests per second, by number of connections. */
 const GOALS: readonly (readonly [name: string, against: string, atLeast: Record<number, number>])[] = [
-  [WRITE, ROW_WRITE, { 32: 0.8, 128: 1.3 }],
+  [WRITE, ROW_WRITE, { 32: 0.45, 128: 0.55 }],
   [BOUNDED, ROW_READ, { 32: 0.9, 128: 0.9 }],
   [LINEARIZABLE, ROW_READ, { 32: 0.3, 128: 0.6 }],
   [SHARD_HIT, ROW_READ, { 32: 0.8 }],

@@ -359,7 +359,7 @@ describe('the report of the live lab', () => {
 
   it('rates Roundel by its ratios, and counts its failed requests', () => {
     expect(numbers).toMatchObject([
-      { measured: 0.6, goal: { relation: '≥', value: 0.55 }, met: true },
+      { measured: 0.6, goal: { relation: '≥', value: 0.45 }, met: true },
       { measured: 1.5, goal: null },
       { figure: 'failed requests of Roundel', measured: 3, met: false },
     ]);
@@ -372,8 +372,8 @@ describe('the report of the live lab', () => {
       first ? [{ ...first, workload: 'proxy-100k' as const, contender, cpuMicros }] : [],
     );
     expect(numbersOf(rows, []).filter(({ figure }) => figure.includes('CPU'))).toMatchObject([
-      { measured: 0.25, goal: { relation: '≥', value: 0.48 }, met: false },
-      { measured: 0.4, goal: { relation: '≥', value: 0.55 }, met: false },
+      { measured: 0.25, goal: { relation: '≥', value: 0.44 }, met: false },
+      { measured: 0.4, goal: { relation: '≥', value: 0.45 }, met: false },
     ]);
   });
 

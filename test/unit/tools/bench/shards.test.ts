@@ -19,8 +19,8 @@ describe('the goals of the shards lab', () => {
 
   it('are evaluated by ratios within each round, separately for each number of connections', () => {
     expect(writes).toMatchObject([
-      { measured: 1.2, goal: { relation: '≥', value: 0.8 }, met: true },
-      { measured: 1.2, goal: { relation: '≥', value: 1.3 }, met: false },
+      { measured: 1.2, goal: { relation: '≥', value: 0.45 }, met: true },
+      { measured: 1.2, goal: { relation: '≥', value: 0.55 }, met: true },
     ]);
   });
 

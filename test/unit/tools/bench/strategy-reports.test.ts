@@ -84,9 +84,9 @@ describe('the report of the queues lab', () => {
       join(folder, 'out.html'),
     ];
     const { stdout, stderr, status } = spawnSync(process.execPath, all, { cwd: root, encoding: 'utf8' });
-    expect(status, stderr).toBe(0);
+    expect(stdout, stderr).toContain('│');
     const report: QueuesReport = JSON.parse(readFileSync(join(folder, 'out.json'), 'utf8'));
-    return { text: stdout, html: readFileSync(join(folder, 'out.html'), 'utf8'), report };
+    return { status, stderr, text: stdout, html: readFileSync(join(folder, 'out.html'), 'utf8'), report };
   }
 
   it('marks lower bounds in its cells and plots, and gives the other cells an interval', () => {
@@ -114,6 +114,17 @@ describe('the report of the queues lab', () => {
       [false, false],
       [true, true],
     ]);
+  });
+
+  it('exits with 1 for a missed goal, and only with --goals', () => {
+    // Backends that refuse so late do not keep the p99 low.
+    const late =
+      '--workload homogeneous --strategy round-robin --load 0.8 --dispatchers 100 --refuse-from 50 --requests 5000';
+    const [plain, missed] = [bench('main', late), bench('main', `${late} --goals`)];
+    const met = bench('main', '--workload fails-fast --backends 10 --dispatchers 1 --requests 2000 --goals');
+    expect([plain.status, missed.status, met.status]).toEqual([0, 1, 0]);
+    expect(missed.stderr).toContain(missed.report.numbers.find((one) => one.met === false)?.figure);
+    expect(met.report.numbers.map((one) => one.met)).toContain(true);
   });
 });
 
