@@ -105,6 +105,9 @@ export function adviceOnHost(origin: string): string {
   return `if Cloudflare proxies ${hostnameOf(origin)}, set its DNS record to "DNS only" or remove "hostHeader" and "passHost": otherwise its Host can only be a name in this Worker's own zone`;
 }
 
+/** The binding through which self-hosted workerd may reach a backend. `origin`: its scheme://host[:port]. */
+export const serviceNameOf = (origin: string): string => `ORIGIN ${origin}`;
+
 /** `authority`: an origin, or the value of a Host header. */
 export function hostnameOf(authority: string): string {
   return authority.replace(/^.*:\/\//, '').replace(/:\d*$/, '');

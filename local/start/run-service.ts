@@ -231,6 +231,7 @@ async function start(options: StartOptions): Promise<void> {
     generation,
     backupsSocket: backups?.socket,
     diskAddress: disk.address,
+    document: given ? JSON.parse(given.text) : undefined,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
     onBuild: () => notify('bundling the Worker (once after every change) …'),

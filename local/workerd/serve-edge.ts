@@ -47,6 +47,7 @@ export interface ServeOptions {
   readonly preventEviction?: boolean;
   /** Runs against a private edge on the same state, before anybody can reach the real one. */
   readonly prepare?: ((control: Control) => Promise<void>) | null;
+  readonly document?: WorkerdConfigInput['document'];
   readonly network?: WorkerdConfigInput['network'];
   readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
   readonly diskAddress?: WorkerdConfigInput['diskAddress'];
@@ -193,6 +194,7 @@ async function startProcesses(
       slices,
       log,
       variables: Object.keys(variables),
+      document: options.document,
       network: options.network,
       backupsSocket: options.backupsSocket,
       diskAddress: options.diskAddress,

@@ -3,6 +3,7 @@
 // Secrets stay in the environment.
 import { getServers } from 'node:dns';
 import { join, relative } from 'node:path';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';
 import { repository } from '../support/repository.ts';
@@ -18,6 +19,7 @@ import {
   othersBinding,
   sharedNamespace,
 } from './multi-process-config.ts';
+import { originServices } from './origin-services.ts';
 import type { SliceKeeper } from './slice-keeper.ts';
 import { uniqueKeyOf } from './stored-objects.ts';
 
@@ -49,6 +51,8 @@ export interface WorkerdConfigInput {
   readonly log?: Pick<LogService, 'address' | 'key'>;
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
+  /** The configuration that the edge will probably serve. It only decides which backends get a service. */
+  readonly document?: ConfigDocument | undefined;
   /** For one of several processes. */
   readonly multiProcess?: MultiProcessConfig | undefined;
   /** What lies between each edge and the world. Default: the network of this machine. */
@@ -118,6 +122,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   } = input;
   const hasObjects = multiProcess?.hasObjects ?? true;
   const embedded = (path: string) => text(relative(input.configFolder, sourceOf(path)).replaceAll('\\', '/'));
+  const origins = originServices(input.document);
   const modules = bundle.modules.map((name) => {
     const file = embedded(`${bundle.folder}/${name}`);
     return `(name = ${text(name)}, ${name.endsWith('.wasm') ? 'wasm' : 'esModule'} = embed ${file})`;
@@ -141,7 +146,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
           `(name = "ROUNDEL_SYSTEM_RESOLVERS", text = ${text(getServers().join(' '))})`,
         ]
       : []),
-    ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING] : []),
+    ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING, ...origins.bindings] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
     ...(isPlain(edge) && log ? ['(name = "ROUNDEL_LOG", service = "log")'] : []),
@@ -192,7 +197,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
   sockets.push(`(name = ${text(CANARY_SOCKET)}, address = "127.0.0.1:0", http = (), service = "nothing")`);
   const beside = [
     echo,
-    ...(connections ? [connectionsService(connections, wrangler)] : []),
+    ...(connections ? [connectionsService(connections, wrangler), ...origins.services] : []),
     ...(backupsSocket
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),

@@ -1,7 +1,8 @@
 // On plain workerd, requests share connections to a backend, also with a Host of their own, and no response goes astray.
+// The same cases run for a backend that was added later, which the pool serves, and for one with a service of workerd.
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
@@ -28,17 +29,40 @@ const echo = ({ socket, path }: Received): void => void socket.write(ok(path));
 const tlsFile = (name: string) => fileURLToPath(new URL(`../support/tls/${name}.pem`, import.meta.url));
 
 let product: Product;
+/** Unused backends that the edge knew when it started, and so has a service for. */
+let known: Server[] = [];
+
+const portOf = (server: Server) => (server.address() as AddressInfo).port;
+
+async function listening(server: Server): Promise<Server> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return server;
+}
 
 const send = (what: EdgeRequest) => requestEdge(product.url, 'shop.test', what);
 const get = async (path: string) => String((await send({ path })).body);
-const serveBy = (url: string, passHost = true) =>
+const serveBy = (url: string, passHost = true, hostHeader?: string, timeouts = {}) =>
   product.configure({
-    pools: { web: { backends: [{ id: 'a', url }], passHost, retry: { attemptsMax: 1 } } },
+    pools: {
+      web: {
+        backends: [{ id: `b${new URL(url).port}`, url, hostHeader }],
+        passHost,
+        timeouts,
+        retry: { attemptsMax: 1 },
+      },
+    },
     routes: [{ id: 'all', pool: 'web' }],
   });
 
 /** A new backend of the running edge, which never closes a connection by itself. */
-async function addOrigin({ onTestFinished }: TestContext, { isTls = false, passHost = true } = {}) {
+async function addOrigin(
+  { onTestFinished }: TestContext,
+  {
+    isTls = false,
+    passHost = true,
+    hostHeader,
+  }: { isTls?: boolean; passHost?: boolean; hostHeader?: string } = {},
+) {
   const sockets: Socket[] = [];
   const origin = { sockets, received: [] as Received[], respond: echo };
   const serve = (socket: Socket): void => {
@@ -55,14 +79,15 @@ async function addOrigin({ onTestFinished }: TestContext, { isTls = false, passH
     });
   };
   const [cert, key] = ['localhost', 'localhost-key'].map((name) => readFileSync(tlsFile(name)));
-  const server = isTls ? createTlsServer({ cert, key }, serve) : createServer(serve);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const server = isTls
+    ? await listening(createTlsServer({ cert, key }, serve))
+    : (known.pop() ?? (await listening(createServer()))).on('connection', serve);
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  const { port } = server.address() as AddressInfo;
-  await serveBy(isTls ? `https://localhost:${port}` : `http://127.0.0.1:${port}`, passHost);
+  const port = portOf(server);
+  await serveBy(isTls ? `https://localhost:${port}` : `http://127.0.0.1:${port}`, passHost, hostHeader);
   return origin;
 }
 
@@ -74,17 +99,27 @@ async function untilReused(received: readonly Received[], path: string): Promise
   });
 }
 
-describe(
-  'connections',
+describe.each(['the pool', 'a service'])(
+  'connections of %s',
   onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
-  () => {
+  (kind) => {
+    /** The runtime closes only the connection with the surplus bytes, while the pool distrusts the backend. */
+    const afterSurplus = [0, kind === 'the pool' ? 0 : expect.any(Number)];
+
     beforeAll(async () => {
       process.env.SSL_CERT_FILE = tlsFile('authority');
-      product = await startProduct();
+      known = await Promise.all(
+        Array.from({ length: kind === 'a service' ? 60 : 0 }, () => listening(createServer())),
+      );
+      const backends = known.map((server, i) => ({ id: `b${i}`, url: `http://127.0.0.1:${portOf(server)}` }));
+      product = await startProduct(
+        known.length > 0 ? { config: { pools: { web: { backends, passHost: true } } } } : {},
+      );
     });
     afterAll(async () => {
       // Other files may run in this process later.
       delete process.env.SSL_CERT_FILE;
+      for (const server of known) server.close();
       await product?.stop();
     });
 
@@ -111,6 +146,71 @@ describe(
         await waitUntil(() => origin.sockets.every(({ closed }) => closed), { what: 'idle ones are closed' });
       },
     );
+
+    it('are those of the runtime only for a known backend that has just responded', async (test) => {
+      const origin = await addOrigin(test);
+      const what = { path: '/a?b=%7e', headers: { 'X-Name': 'caf\xe9', cookie: 'a=b' } };
+      // The runtime keeps the client's spelling of a name, while a socket sends lower case.
+      const isByRuntime = ({ head }: Received) => head.includes('X-Name');
+      await waitUntil(async () => {
+        await send(what);
+        return origin.received.some(({ before }) => before > 0);
+      });
+      const [first, last] = [origin.received[0], origin.received.at(-1)] as [Received, Received];
+      expect([first, last].map(isByRuntime)).toEqual([false, kind === 'a service']);
+      expect(last.head.toLowerCase()).toBe(first.head.toLowerCase());
+      expect(last.head).toMatch(/^GET \/a\?b=%7e HTTP\/1.1\r\nHost: shop.test\r\n.*: caf\xe9\r\n/s);
+    });
+
+    it.for(['shop.test:8080', 'Shop.test', 'shop.test:80'])(
+      'carry the hostHeader %s as it is',
+      async (hostHeader, test) => {
+        const origin = await addOrigin(test, { hostHeader });
+        await untilReused(origin.received, '/usual');
+        expect(origin.received.at(-1)?.head).toContain(`\r\nHost: ${hostHeader}\r\n`);
+      },
+    );
+
+    it.for<[string, (socket: Socket) => void, string]>([
+      ['closes every connection', (socket) => socket.end(), 'origin-unreachable'],
+      ['sends no HTTP', (socket) => socket.end('hello\r\n'), 'origin-protocol'],
+    ])('fail alike if a backend in use %s', async ([, fail, code], test) => {
+      const origin = await addOrigin(test);
+      await untilReused(origin.received, '/usual');
+      origin.respond = ({ socket }) => fail(socket);
+      expect((await problemOf(send({ path: '/failing' }))).code).toBe(code);
+      expect(origin.received.filter(({ path }) => path === '/failing').length).toBeLessThanOrEqual(2);
+    });
+
+    it('time out without a second request', async (test) => {
+      const origin = await addOrigin(test);
+      await untilReused(origin.received, '/usual');
+      await serveBy(`http://127.0.0.1:${origin.sockets[0]?.localPort}`, true, undefined, {
+        firstByteMs: 300,
+      });
+      origin.respond = () => {};
+      expect((await problemOf(send({ path: '/silent' }))).code).toBe('origin-timeout');
+      expect(origin.received.filter(({ path }) => path === '/silent').length).toBeLessThanOrEqual(1);
+    });
+
+    it('pass on a redirect, a compressed body and a truncation', async (test) => {
+      const origin = await addOrigin(test);
+      await untilReused(origin.received, '/usual');
+      origin.respond = ({ socket }) =>
+        void socket.write(
+          'HTTP/1.1 302 Found\r\nLocation: /b\r\nContent-Encoding: gzip\r\nContent-Length: 3\r\n\r\nraw',
+        );
+      const { status, body } = await send({ headers: { 'accept-encoding': 'gzip' } });
+      expect([status, String(body)]).toEqual([302, 'raw']);
+      origin.respond = ({ socket }) =>
+        void socket.write('HTTP/1.1 200 OK\r\nContent-Length: 99999\r\n\r\nbegun');
+      const client = await openRaw(product.url);
+      client.send('GET /cut HTTP/1.1\r\nHost: shop.test\r\n\r\n');
+      await client.until('begun');
+      origin.received.at(-1)?.socket.end();
+      await client.end();
+      expect(origin.received.filter(({ path }) => path === '/cut')).toHaveLength(1);
+    });
 
     it('carry the same target and headers as a connection for one request', async (test) => {
       const origin = await addOrigin(test);
@@ -186,15 +286,17 @@ describe(
       await untilReused(origin.received, '/later');
     });
 
-    it("are not reused after the timeout of the backend's Keep-Alive header", async (test) => {
-      const origin = await addOrigin(test);
-      origin.respond = ({ socket, path }) =>
-        void socket.write(ok(path, 'Keep-Alive: max=100, Timeout=1\r\n'));
-      await untilReused(origin.received, '/soon');
-      await outlast(1_000);
-      await get('/late');
-      expect(origin.received.at(-1)).toMatchObject({ path: '/late', before: 0 });
-    });
+    // The runtime ignores the header. A GET that meets the close is replaced unnoticed, as above.
+    if (kind === 'the pool')
+      it("are not reused after the timeout of the backend's Keep-Alive header", async (test) => {
+        const origin = await addOrigin(test);
+        origin.respond = ({ socket, path }) =>
+          void socket.write(ok(path, 'Keep-Alive: max=100, Timeout=1\r\n'));
+        await untilReused(origin.received, '/soon');
+        await outlast(1_000);
+        await get('/late');
+        expect(origin.received.at(-1)).toMatchObject({ path: '/late', before: 0 });
+      });
 
     it('of fetch carry no POST if the backend announces a timeout below that of fetch', async (test) => {
       const origin = await addOrigin(test, { passHost: false });
@@ -249,7 +351,7 @@ describe(
         await waitUntil(() => socket.closed);
         origin.respond = echo;
         expect([await get('/1'), await get('/2')]).toEqual(['/1', '/2']);
-        expect(origin.received.slice(-2).map(({ before }) => before)).toEqual([0, 0]);
+        expect(origin.received.slice(-2).map(({ before }) => before)).toEqual(afterSurplus);
       }
     });
 
@@ -260,7 +362,7 @@ describe(
       await untilReused(origin.received, '/usual');
       origin.respond = echo;
       expect([await get('/1'), await get('/2')]).toEqual(['/1', '/2']);
-      expect(origin.received.slice(-2).map(({ before }) => before)).toEqual([0, 0]);
+      expect(origin.received.slice(-2).map(({ before }) => before)).toEqual(afterSurplus);
     });
 
     it('are not reused while bytes beyond the response wait in the socket', async (test) => {

@@ -140,6 +140,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       diskAddress: disk?.address,
       roles: PROCESSES > 1 ? ['objects', 'edge'] : ['both'],
       bundle: await bundleOf(entry),
+      document: prepared,
       network: (number) => {
         const wiring = network?.wiringOf(number);
         return {

@@ -1,7 +1,7 @@
 // A keep-alive pool of connections to backends, for self-hosted workerd. A socket belongs to the request that opened
 // it, except in a Durable Object. So each process runs the pool as one such object, without storage, in a Worker beside
 // the edge, which calls it through pooled-fetch.ts. (workerd's own pools do not serve: that of `fetch` takes Host from
-// the URL, and an `external` service has an address that is fixed at the start.)
+// the URL, and the `external` services of send-by-service.ts have addresses that are fixed at the start.)
 import { isIdleTimeout, reusableMs } from '../../../core/http/wire/keep-alive.ts';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';

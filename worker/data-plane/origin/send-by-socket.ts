@@ -11,7 +11,7 @@ import { pooledFetch } from './pooled-fetch.ts';
 import { socketFetch } from './socket-fetch.ts';
 import { handshakeFor } from './socket-websocket.ts';
 
-export async function sendBySocket(origin: OriginRequest): Promise<OriginResponse> {
+export async function sendBySocket(origin: OriginRequest, mayReuse = true): Promise<OriginResponse> {
   const { request, backend, target, fields, body, signal, openMs } = origin;
   const parsed = parseOriginUrl(backend.origin);
   if (!parsed.ok) throw new Error(`Cannot connect to ${backend.origin}: ${parsed.message}`);
@@ -33,9 +33,10 @@ export async function sendBySocket(origin: OriginRequest): Promise<OriginRespons
   const sent = handshake?.fields ?? exact ?? fields.filter(([name]) => name !== 'content-length');
   const { method } = request;
   const socketRequest = { ...address, method, target, fields: sent, isWireText: sent === exact, openMs };
-  const pooled = mayShareConnection(method, fields, body !== null)
-    ? await pooledFetch(socketRequest, signal)
-    : null;
+  const pooled =
+    mayReuse && mayShareConnection(method, fields, body !== null)
+      ? await pooledFetch(socketRequest, signal)
+      : null;
   const {
     body: responseBody,
     switched,

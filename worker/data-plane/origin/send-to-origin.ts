@@ -18,6 +18,7 @@ import { canUpgradeNatively } from './native-websocket.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByBinding } from './send-by-binding.ts';
 import { sendByFetch, sendRenamed } from './send-by-fetch.ts';
+import { sendByService } from './send-by-service.ts';
 import { sendBySocket } from './send-by-socket.ts';
 
 /** Rejects if no response headers come. */
@@ -37,7 +38,11 @@ export function sendToOrigin(origin: OriginRequest): Promise<OriginResponse> {
     mayBeTruncated: origin.mayBeTruncated,
   };
   const transport = chooseTransport(destination, backend.transportLimits, sentAt);
-  if (transport === 'socket') return trySocket(origin);
+  if (transport === 'socket') {
+    // A backend that has been quiet needs a new connection, and only a socket shows whether that opens.
+    const isWarm = sentAt - backend.state.lastResponseAt < KEEP_ALIVE_MS;
+    return (isWarm ? sendByService(origin) : null) ?? trySocket(origin);
+  }
   if (transport === 'renamed') return sendRenamed(origin);
   const { hasResponded } = backend.transportLimits;
   if (!hasResponded && needsSocketOnCloudflare(backend.origin) && isOnCloudflare(origin.request))
