@@ -36,11 +36,13 @@ export function configWith(maxSlicedBytes: number, draining = ''): ConfigDocumen
     pools: {
       files,
       impatient: { ...files, timeouts: { idleMs: 2_000 } },
+      limited: { backends: [{ id: 'a', url: origin.url, maxInFlight: 1 }] },
       two: { backends, strategy: { type: 'round-robin' } },
     },
     routes: [
       route('sliced', 'files'),
       route('impatient', 'impatient'),
+      route('limited', 'limited'),
       route('two', 'two'),
       { ...route('whole', 'files'), cache },
       { ...route('uncached', 'files'), cache: {} },

@@ -87,6 +87,31 @@ describe('the origin', () => {
     expect(file.requests).toHaveLength(deviation.rangeBytesMax ? 2 : 1);
   });
 
+  it('may limit ranges to a part of a slice, and still sends each byte once', async () => {
+    const file = origin.add(LARGE);
+    const limit = SLICE / 4;
+    file.deviate = () => ({ rangeBytesMax: limit });
+    await read(file, [0, LARGE - 1]);
+    await untilStored(file);
+    expect(file.requests).toHaveLength(Math.ceil(LARGE / limit));
+  });
+
+  it('is not asked to complete a slice in tiny ranges', async () => {
+    const file = origin.add(LARGE);
+    file.deviate = () => ({ rangeBytesMax: 1_000 });
+    await read(file, [0, 9]);
+    await waitUntil(async () => (await control()).reservedBytes === 0);
+    expect(asked(file)).toEqual([bytes(0, 10), bytes(10, SLICE)]);
+  });
+
+  it('may forbid storing the bytes that complete a slice', async () => {
+    const file = origin.add(SMALL);
+    file.deviate = ({ range }) => (range?.startsWith('bytes=10-') ? { headers: { vary: '*' } } : undefined);
+    await read(file, [0, 9]);
+    await waitUntil(async () => (await control()).reservedBytes === 0);
+    expect(await read(file, [20, 29])).toBe('Roundel; fwd=partial');
+  });
+
   it('may close a response that a paused client holds up', async () => {
     const file = origin.add(LARGEST);
     file.deviate = ({ range }) => ({ isCut: range === undefined });
@@ -176,6 +201,27 @@ describe('a viewer who', () => {
     expect(await read(file, within(7))).toBe('Roundel; fwd=partial');
   });
 
+  it("needs only the start of a response frees its place under the backend's concurrency limit", async () => {
+    const [file, other] = [origin.add(LARGE), origin.add(100, { 'cache-control': 'no-store' })];
+    const limited = { host: 'limited.test' };
+    const { promise, resolve } = Promise.withResolvers<void>();
+    file.deviate = () => ({ ignoresRange: true, holds: { after: 1_000, until: promise } });
+    await read(file, [0, 9], limited);
+    expect((await get(other, {}, limited)).status).toBe(503);
+    resolve();
+    await waitUntil(async () => (await get(other, {}, limited)).status === 200);
+  });
+
+  it('gets bytes that are not stored holds no memory for them', async () => {
+    const file = origin.add(LARGE);
+    await fill(file, within(0));
+    const release = hold(file, 1_000);
+    const download = await begin(file, { range: `bytes=${SLICE}-`, 'cache-control': 'no-store' });
+    await waitUntil(async () => (await control()).reservedBytes === 0);
+    release();
+    expect((await buffer(download)).equals(file.bytes.subarray(SLICE))).toBe(true);
+  });
+
   it.each([
     ['leaves the rest to the store', ''],
     ['keeps its response if the link may expire', '?expires=1'],
@@ -213,6 +259,18 @@ describe('without memory', () => {
     await read(file);
     await untilStored(file);
     expect(asked(file)).toEqual([bytes(SLICE + 5, SLICE + 10), bytes(SLICE, LARGEST)]);
+  });
+
+  it.each([
+    ['only the end of it', 5, {}, 'detail=no-memory'],
+    ['it with no-store', 0, { 'cache-control': 'no-store' }, 'fwd=partial'],
+  ])('a slice is not stored if a client reads %s', async (_, offset, headers, cache) => {
+    const file = origin.add(LARGE);
+    await fill(file, within(0));
+    await control('no-memory');
+    expect(await read(file, [2 * SLICE + offset, LARGE - 1], {}, headers)).toContain(cache);
+    await read(file, within(2));
+    expect(file.requests).toHaveLength(2);
   });
 
   it('a slice that a client has left is not stored', async () => {

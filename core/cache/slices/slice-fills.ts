@@ -44,7 +44,7 @@ export class SliceFill {
     return span && this.#bytes?.subarray(at - this.slice.first, span.end - this.slice.first);
   }
 
-  /** Call only when all bytes have arrived. */
+  /** Empty until the first bytes arrive, and complete only when all have. */
   get whole(): Uint8Array {
     return this.#bytes ?? new Uint8Array();
   }

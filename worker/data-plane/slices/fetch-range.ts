@@ -49,10 +49,8 @@ export async function fetchRange(
   if (origin.type === 'failed') return { type: 'failed', cause: 'origin-aborted', error: origin.error };
   const { response, first } = origin;
   const rangeClass = classifyRange(head, range, exchangeOf(ctx, origin, fields), policy);
-  const run =
-    rangeClass === 'shared' || rangeClass === 'own'
-      ? runOf(ctx, head, origin, rangeClass === 'shared')
-      : null;
+  const isShared = rangeClass === 'shared';
+  const run = isShared || rangeClass === 'own' ? runOf(ctx, head, origin, isShared) : null;
   if (run !== null) return run;
   cancelBody(response, first);
   origin.done();

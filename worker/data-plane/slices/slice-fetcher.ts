@@ -19,6 +19,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import { fetchRange, invalidateHead, type RangeFailure } from './fetch-range.ts';
 import type { OriginRun } from './origin-run.ts';
 import { type Lock, tryLock } from './shard-lock.ts';
+import { BLOCK_BYTES } from './slice-format.ts';
 import type { SliceStore } from './slice-store.ts';
 
 const HEARTBEAT_MS = 1_000;
@@ -73,9 +74,8 @@ export class SliceFetcher {
   /** The running or unstored fill of a slice, by any request in the isolate. */
   find(slice: Slice): SliceFill | undefined {
     const { edge } = this.#ctx;
-    for (const fill of this.fills.keys()) if (fill.slice.name === slice.name && !fill.isStopped) return fill;
-    const unstored = () => [...this.fills.keys()].findLast((fill) => fill.slice.name === slice.name);
-    return edge.slices.fills.find(slice, edge.now()) ?? unstored();
+    const own = [...this.fills.keys()].findLast((fill) => fill.slice.name === slice.name);
+    return own?.isStopped === false ? own : (edge.slices.fills.find(slice, edge.now()) ?? own);
   }
 
   /** Starts a fill that brings the bytes from `at` first, unless one is running. Undefined if there can be none. */
@@ -104,7 +104,7 @@ export class SliceFetcher {
         const lock = await locking;
         if (lock.type === 'held') lock.release();
         // The response has gone past these bytes, so unless they are stored, they are kept for the client.
-        await (isStored ? linger(passed, memory) : passed);
+        if (fill.whole.byteLength > 0) await (isStored ? linger(passed, memory) : passed);
         clearInterval(timer);
         this.fills.delete(fill);
         fill.free();
@@ -202,7 +202,9 @@ export class SliceFetcher {
     const isUsable = run.isShared && run.at >= fill.slice.first;
     const isComplete = isUsable && (await this.#append(fill, run, { first, last }));
     run.close();
-    return isComplete;
+    // Many video servers limit the length of a range. Very short ones would take too many requests.
+    const isLimited = run.cut === null && run.at >= first + BLOCK_BYTES;
+    return isComplete || (isLimited && this.#receiveGap(fill, { first: run.at, last }));
   }
 
   async #append(fill: SliceFill, run: OriginRun, range: ByteRange): Promise<boolean> {
