@@ -4,7 +4,7 @@
 import { sleep } from '../../runtime/waiting.ts';
 
 export const WINDOW_CALLS = 2_048;
-export const WINDOW_BYTES = 8 * 1024 * 1024;
+export const WINDOW_BYTES = 4 * 1024 * 1024;
 const PROBE_INTERVAL_MS = 250;
 const POLL_MS_MIN = 2;
 

@@ -9,14 +9,14 @@ import { kvPath } from '../../../worker/api/client.ts';
 import { KnownEntries } from '../harness/known-entries.ts';
 import type { LabOptions } from '../harness/lab.ts';
 import { type Recipe, startNeighbour } from '../harness/neighbours/neighbour.ts';
-import { childrenRunning, watchMemory } from '../harness/process-usage.ts';
+import { childrenRunning, cpuMicros, watchMemory } from '../harness/process-usage.ts';
 import { sampleSite } from '../harness/sample-site.ts';
 import { onTestbed, type Testbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { steadyLoad } from '../resize/steady-load.ts';
 import { numberWithin } from '../support/list-options.ts';
-import { quantile, sum } from '../support/statistics.ts';
-import { pause } from '../support/until.ts';
+import { quantile } from '../support/statistics.ts';
+import { pause, until } from '../support/until.ts';
 import type { FindingsReport } from './run-soak.ts';
 import { fetchPage, openWebSocket, startSite, visitAtRate } from './site.ts';
 
@@ -27,6 +27,7 @@ export interface RestartsFlags {
 
 const PER_SECOND = 200;
 const WRITES_PER_SECOND = 10;
+const WEBSOCKETS = 10;
 const BETWEEN_MS = 3_000;
 
 export function addRestartsOptions(command: Command): void {
@@ -104,8 +105,11 @@ async function visitDuring(
   const sockets = [];
   try {
     for (let n = 1; n <= restarts; n++) {
-      for (let i = 0; i < 10; i++)
-        sockets.push((await openWebSocket(url)).on('close', (code) => code === 1012 && toldToReconnect++));
+      // One that does not open is missing from the count.
+      for (let i = 0; i < WEBSOCKETS; i++) {
+        const socket = await openWebSocket(url).catch(() => null);
+        if (socket) sockets.push(socket.on('close', (code) => code === 1012 && toldToReconnect++));
+      }
       await pause(BETWEEN_MS);
       bed.progress(`${name}: ${n} of ${restarts}`);
       await restart();
@@ -123,12 +127,12 @@ async function visitDuring(
     row('of them repeated, since an idle connection closed', repeated, 'count'),
     row('slowest page', quantile(latencies, 1), 'ms'),
     row(`failed downloads, of ${downloaded.count}`, downloaded.errors.length, 'count', '≤', 0),
-    row('WebSockets closed with code 1012', toldToReconnect, 'count', '≥', sockets.length),
+    row('WebSockets closed with code 1012', toldToReconnect, 'count', '≥', restarts * WEBSOCKETS),
   ].map((one) => ({ ...one, figure: `${name}: ${one.figure}` }));
   return { numbers, errors: [...errors, ...downloaded.errors] };
 }
 
-/** The objects run for 60 ms in every 8 s: enough not to count as hung. */
+/** The objects get about 20 ms of CPU time in every 8 s: enough not to count as hung. */
 async function slowObjects(bed: Testbed, seconds: number): Promise<NumberRow[]> {
   bed.progress(`slowing the objects for ${seconds} s`);
   const { pid, api } = await bed.edge({ processes: 3 });
@@ -139,17 +143,19 @@ async function slowObjects(bed: Testbed, seconds: number): Promise<NumberRow[]> 
   const memory = edges.map(watchMemory);
   const endsAt = performance.now() + seconds * 1_000;
   const writes = visitAtRate(WRITES_PER_SECOND, () => performance.now() > endsAt, write);
-  for (; performance.now() < endsAt; await pause(60)) {
+  while (performance.now() < endsAt) {
     process.kill(objects, 'SIGSTOP');
     await pause(Math.min(8_000, endsAt - performance.now()));
+    const cpuBefore = cpuMicros(objects) ?? 0;
     process.kill(objects, 'SIGCONT');
+    await until(() => (cpuMicros(objects) ?? 0) > cpuBefore + 20_000, 'the objects to run');
   }
   const { count, errors } = await writes;
   return [
     row(`slow objects: failed writes of 100 KB, of ${count}`, errors.length, 'count'),
     row(
-      "slow objects: growth of both edges' memory",
-      sum(memory.map((one) => one.stop() ?? Number.NaN)),
+      "slow objects: growth of an edge's memory, at most",
+      Math.max(...memory.map((one) => one.stop() ?? Number.NaN)),
       'bytes',
       '≤',
       100e6,

@@ -36,6 +36,8 @@ export async function runHandovers({ seed, progress }: LabOptions, kills: number
     );
     for (let n = 0; n < kills; n++) {
       const successors = () => childrenRunning(edge.pid, 'start.ts');
+      // Otherwise the old supervisor would always be the first process.
+      if (n % 4 === 1) await edge.restart();
       await until(() => successors().length <= 1, 'the old supervisor to exit', TIMEOUT_MS);
       const [old = edge.pid] = successors();
       let isDone = false;
