@@ -44,13 +44,15 @@ async function restartsUnderLoad(processes: number, test: TestContext) {
   for (const version of ['two', 'three']) {
     const old = workerdsOf(service);
     expect((await admin(`kv/n/${version}`, 'PUT', 'before')).status).toBe(201);
-    const webSocket = await openWebSocket(port);
+    // The kernel spreads them over the processes, of which the one with the objects drains first.
+    const webSockets = await Promise.all(Array.from({ length: 32 }, () => openWebSocket(port)));
+    const isClosed = ({ frames }: (typeof webSockets)[number]) => frames() === RESTART_FRAME;
     const download = call(`/held/${version}`);
     const response = await waitUntil(() => held.shift());
     response.write('do');
     service.writeConfig(version);
     const restarted = restart();
-    await waitUntil(() => webSocket.frames() === RESTART_FRAME);
+    await waitUntil(() => webSockets.some(isClosed));
     // While the download holds an old process, nothing waits for it.
     const redis = await openConnection(redisPort, `AUTH n ${token}\r\nGET ${version}\r\n`);
     await waitUntil(() => redis.received().endsWith('before\r\n'));
@@ -59,6 +61,7 @@ async function restartsUnderLoad(processes: number, test: TestContext) {
     response.end('ne');
     expect(await download).toEqual({ status: 200, body: 'done' });
     expect(await restarted).toEqual(RESTARTED);
+    await waitUntil(() => webSockets.every(isClosed));
     await waitUntil(async () => (await call('/version')).body === version);
     expect((await admin(`kv/n/${version}`)).body).toBe('during');
     await waitUntil(() => !old.some(isRunning) && workerdsOf(service).length === processes);
