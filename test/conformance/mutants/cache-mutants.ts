@@ -6,7 +6,9 @@ const C = 'core/cache/';
 
 const mutant = (name: string, file: string, find: string, replace: string): Mutant => ({
   name,
-  edits: [{ file, find, replace }],
+  file,
+  find,
+  replace,
 });
 
 export const CACHE_MUTANTS: readonly Mutant[] = [

@@ -1,8 +1,9 @@
 // Runs every conformance case with each mutant, and reports which cases failed. Each mutant has its own copies of the
 // modules: a mark in the address of a module keeps them apart, and a module passes it on to its imports.
+
 import { registerHooks } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
-import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
+import { editsOf, type Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 import { mutate } from '../../../tools/simulate/mutants/plant.ts';
 
 const { mutants } = workerData as { readonly mutants: readonly Mutant[] };
@@ -18,7 +19,8 @@ registerHooks({
   },
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
-    const edits = mutants[Number(MARK.exec(url)?.[1])]?.edits ?? [];
+    const mutant = mutants[Number(MARK.exec(url)?.[1])];
+    const edits = mutant ? editsOf(mutant) : [];
     const here = edits.filter(({ file }) => url.startsWith(`${new URL(file, ROOT).href}?`));
     if (here.length === 0) return loaded;
     return { ...loaded, source: here.reduce(mutate, new TextDecoder().decode(loaded.source as Uint8Array)) };

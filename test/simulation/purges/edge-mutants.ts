@@ -21,43 +21,33 @@ export const EDGE_MUTANTS: readonly EdgeMutant[] = [
     name: 'a request joins a fetch after a bounded read',
     firstSeed: 1,
     shows: /^linearizable .* got 200/,
-    edits: [
-      {
-        file: 'worker/data-plane/cache/shard-lookup.ts',
-        find: 'confirmation?.level',
-        replace: "(confirmation && 'bounded')",
-      },
-    ],
+    file: 'worker/data-plane/cache/shard-lookup.ts',
+    find: 'confirmation?.level',
+    replace: "(confirmation && 'bounded')",
   },
   {
     name: 'a range joins a fetch that a purge has overtaken',
     firstSeed: 2,
     shows: /^linearizable .* got 206/,
-    edits: [{ file: 'worker/data-plane/cache/join-flight.ts', find: 'confirmsFetch(', replace: 'Array.of(' }],
+    file: 'worker/data-plane/cache/join-flight.ts',
+    find: 'confirmsFetch(',
+    replace: 'Array.of(',
   },
   {
     name: "a new copy ignores its replica's lag",
     firstSeed: 2,
     shows: /^bounded /,
-    edits: [
-      {
-        file: 'worker/data-plane/cache/memory-lookup.ts',
-        find: 'usableUntil = copyUsableUntil(',
-        replace: 'usableUntil = ((sentAt, boundMs) => sentAt + boundMs)(',
-      },
-    ],
+    file: 'worker/data-plane/cache/memory-lookup.ts',
+    find: 'usableUntil = copyUsableUntil(',
+    replace: 'usableUntil = ((sentAt, boundMs) => sentAt + boundMs)(',
   },
   {
     name: "a renewed copy ignores its replica's lag",
     firstSeed: 2,
     shows: /^bounded /,
-    edits: [
-      {
-        file: 'worker/data-plane/cache/memory-lookup.ts',
-        find: 'until = copyUsableUntil(',
-        replace: 'until = ((sentAt, boundMs) => sentAt + boundMs)(',
-      },
-    ],
+    file: 'worker/data-plane/cache/memory-lookup.ts',
+    find: 'until = copyUsableUntil(',
+    replace: 'until = ((sentAt, boundMs) => sentAt + boundMs)(',
   },
 ];
 

@@ -1,6 +1,7 @@
 // Purge safety on the real edge: the world lab runs `serve()` in many isolates while pages change and the network
 // fails. Its time is virtual, so a seed decides the whole run.
 // @module-tag slow
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Bundle } from '../../../local/bundle/build-bundle.ts';
 import { startMeter } from '../../../tools/cost/measure/testbed.ts';
 import type { WorldResult } from '../../../tools/cost/meter/world-protocol.ts';
+import { editsOf } from '../../../tools/simulate/mutants/mutant.ts';
 import { bundleWorld, EDGE_MUTANTS } from './edge-mutants.ts';
 import { CONFIG, purgeRunOf, violationsOf } from './purge-run.ts';
 
@@ -55,8 +57,8 @@ describe('after a confirmed purge and the staleness bound', () => {
 describe('the check catches the mutant', () => {
   it.for(EDGE_MUTANTS.map((mutant, i) => ({ ...mutant, i })))(
     '$name',
-    async ({ edits, firstSeed, shows, i }) => {
-      const bundle = await bundleWorld(join(scratch, `mutant-${i}`), edits);
+    async ({ firstSeed, shows, i, ...mutant }) => {
+      const bundle = await bundleWorld(join(scratch, `mutant-${i}`), editsOf(mutant));
       const violations: string[] = [];
       for (let n = 0; n < SEEDS_OF_MUTANT && !violations.some((one) => shows.test(one)); n++)
         violations.push(...(await play(bundle, firstSeed + 2 * n)).violations);

@@ -4,7 +4,9 @@ import type { Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 
 const mutant = (name: string, file: string, find: string, replace: string): Mutant => ({
   name,
-  edits: [{ file, find, replace }],
+  file,
+  find,
+  replace,
 });
 const CHECKS = 'core/directory/shared-checks.ts';
 const SOURCE = 'worker/isolate/config-snapshot.ts';

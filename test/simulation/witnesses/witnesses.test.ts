@@ -57,6 +57,6 @@ it.each([
   ['the first reply decides', LINK, 'within(all, SECOND_REPLY_MS)', 'null'],
   ['no alarm for a lagging witness', LINK, 'if (!this.isSettled()) this.#parts.unsettled();', ''],
 ])('catches the mutant: %s', async (name, file, find, replace) => {
-  const { failure } = await play({ name, edits: [{ file, find, replace }] });
+  const { failure } = await play({ name, file, find, replace });
   expect(failure).toMatch(/^seed \d+: .*(confirmed|After healing|forked|no witness is responding)/);
 });

@@ -6,13 +6,11 @@ const R = 'core/replication/';
 export const APPLY_MUTANTS: readonly Mutant[] = [
   {
     name: 'condition evaluated on arrival',
-    edits: [
-      {
-        file: `${R}requests.ts`,
-        find: 'export interface Client {',
-        replace:
-          "import { conditionFailure } from './apply/apply-put.ts';\nimport { liveRow } from './apply/rows.ts';\nexport interface Client {",
-      },
+    file: `${R}requests.ts`,
+    find: 'export interface Client {',
+    replace:
+      "import { conditionFailure } from './apply/apply-put.ts';\nimport { liveRow } from './apply/rows.ts';\nexport interface Client {",
+    also: [
       {
         file: `${R}requests.ts`,
         find: '  enqueue(primary, { item, bytes, clients: [id] });',
@@ -30,106 +28,66 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'dedupe evaluated on arrival',
-    edits: [
-      {
-        file: `${R}apply/apply.ts`,
-        find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
-        replace:
-          'if (first !== undefined && first.op < 0 && isInDedupeWindow(first, point.stamp.op, point.t)) {',
-      },
-    ],
+    file: `${R}apply/apply.ts`,
+    find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
+    replace: 'if (first !== undefined && first.op < 0 && isInDedupeWindow(first, point.stamp.op, point.t)) {',
   },
   {
     name: 'fill ignores its token',
-    edits: [
-      {
-        file: `${R}apply/apply-fill.ts`,
-        find: 'const reason = rejectionReason(step, point, command, siblings);',
-        replace:
-          "const refused = rejectionReason(step, point, command, siblings);\n  const reason = refused === 'purged-since-token' || refused === 'written-since-token' ? null : refused;",
-      },
-    ],
+    file: `${R}apply/apply-fill.ts`,
+    find: 'const reason = rejectionReason(step, point, command, siblings);',
+    replace:
+      "const refused = rejectionReason(step, point, command, siblings);\n  const reason = refused === 'purged-since-token' || refused === 'written-since-token' ? null : refused;",
   },
   {
     name: 'fills are remembered by their token alone',
-    edits: [
-      {
-        file: `${R}apply/apply.ts`,
-        find: "const needsRow = reqId !== '' && !leavesStamp(item.command);",
-        replace:
-          "const needsRow = reqId !== '' && !leavesStamp(item.command) && item.command.type !== 'fill';",
-      },
-    ],
+    file: `${R}apply/apply.ts`,
+    find: "const needsRow = reqId !== '' && !leavesStamp(item.command);",
+    replace: "const needsRow = reqId !== '' && !leavesStamp(item.command) && item.command.type !== 'fill';",
   },
   {
     name: 'a change is stored and purges nothing',
-    edits: [
-      {
-        file: `${R}apply/apply-fill.ts`,
-        find: 'if (purges) removeAll(step, point, key);',
-        replace: '',
-      },
-    ],
+    file: `${R}apply/apply-fill.ts`,
+    find: 'if (purges) removeAll(step, point, key);',
+    replace: '',
   },
   {
     name: 'a change is stored whatever came between',
-    edits: [
-      {
-        file: `${R}apply/apply-fill.ts`,
-        find: 'const reason = rejectionReason(step, point, command, siblings);',
-        replace: 'const reason = purges ? null : rejectionReason(step, point, command, siblings);',
-      },
-    ],
+    file: `${R}apply/apply-fill.ts`,
+    find: 'const reason = rejectionReason(step, point, command, siblings);',
+    replace: 'const reason = purges ? null : rejectionReason(step, point, command, siblings);',
   },
   {
     name: 'creation time = fill time',
-    edits: [
-      {
-        file: `${R}apply/apply-fill.ts`,
-        find: 'born: { view: token.view, op: token.op },',
-        replace: 'born: point.stamp,',
-      },
-    ],
+    file: `${R}apply/apply-fill.ts`,
+    find: 'born: { view: token.view, op: token.op },',
+    replace: 'born: point.stamp,',
   },
   {
     name: 'evict without tombstone',
-    edits: [
-      {
-        file: `${R}apply/apply-removal.ts`,
-        find: 'if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);',
-        replace: '',
-      },
-    ],
+    file: `${R}apply/apply-removal.ts`,
+    find: 'if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);',
+    replace: '',
   },
   {
     name: 'apply uses the local clock for TTL',
-    edits: [
-      {
-        file: `${R}apply/apply-put.ts`,
-        find: 'const expiry = expiryOf(point, command, existing);',
-        replace: 'const expiry = expiryOf({ t: step.nowMs }, command, existing);',
-      },
-    ],
+    file: `${R}apply/apply-put.ts`,
+    find: 'const expiry = expiryOf(point, command, existing);',
+    replace: 'const expiry = expiryOf({ t: step.nowMs }, command, existing);',
   },
   {
     name: 'time stands still after a clock was set back',
-    edits: [
-      {
-        file: `${R}state/group-time.ts`,
-        find: 'if (log.lastT > 0) clock.aheadMs = Math.max(clock.aheadMs, log.lastT - nowMs);',
-        replace: 'if (log.lastT < 0) clock.aheadMs = nowMs;',
-      },
-    ],
+    file: `${R}state/group-time.ts`,
+    find: 'if (log.lastT > 0) clock.aheadMs = Math.max(clock.aheadMs, log.lastT - nowMs);',
+    replace: 'if (log.lastT < 0) clock.aheadMs = nowMs;',
   },
   {
     name: 'unconditional EXPIRE',
-    edits: [
-      {
-        file: `${R}apply/apply-removal.ts`,
-        find: 'if (row === undefined || !sameViewstamp(row.viewstamp, command.viewstamp)) return done;',
-        replace:
-          "if (row === undefined || (command.type === 'evict' && !sameViewstamp(row.viewstamp, command.viewstamp))) return done;",
-      },
+    file: `${R}apply/apply-removal.ts`,
+    find: 'if (row === undefined || !sameViewstamp(row.viewstamp, command.viewstamp)) return done;',
+    replace:
+      "if (row === undefined || (command.type === 'evict' && !sameViewstamp(row.viewstamp, command.viewstamp))) return done;",
+    also: [
       {
         file: `${R}apply/apply-removal.ts`,
         find: "if (command.type === 'expire' && (row.expireAt === null || row.expireAt > point.t)) return done;",
@@ -139,22 +97,16 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a lowered bound counts at once for strict purges',
-    edits: [
-      {
-        file: `${R}apply/apply-bound.ts`,
-        find: 'head.boundMaxMs = Math.max(boundMaxMsOf(state), boundMs);',
-        replace: 'head.boundMaxMs = boundMs;',
-      },
-    ],
+    file: `${R}apply/apply-bound.ts`,
+    find: 'head.boundMaxMs = Math.max(boundMaxMsOf(state), boundMs);',
+    replace: 'head.boundMaxMs = boundMs;',
   },
   {
     name: 'an older configuration changes the bound back',
-    edits: [
-      {
-        file: `${R}primary/staleness-bound.ts`,
-        find: 'if (!isBound || since <= state.head.boundSince) return;',
-        replace: 'if (!isBound || since === state.head.boundSince) return;',
-      },
+    file: `${R}primary/staleness-bound.ts`,
+    find: 'if (!isBound || since <= state.head.boundSince) return;',
+    replace: 'if (!isBound || since === state.head.boundSince) return;',
+    also: [
       {
         file: `${R}primary/staleness-bound.ts`,
         find: 'if (since <= primary.boundProposed) return;',
@@ -169,22 +121,14 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'soft and hard stamps merged',
-    edits: [
-      {
-        file: `${R}apply/apply-purge.ts`,
-        find: 'hard: command.soft === true ? (known?.hard ?? null) : stamp,',
-        replace: 'hard: stamp,',
-      },
-    ],
+    file: `${R}apply/apply-purge.ts`,
+    find: 'hard: command.soft === true ? (known?.hard ?? null) : stamp,',
+    replace: 'hard: stamp,',
   },
   {
     name: 'atomic command that does what it can',
-    edits: [
-      {
-        file: `${R}apply/apply-atomic.ts`,
-        find: 'if (checked.failure !== null) return refuse(at, checked.failure);',
-        replace: '',
-      },
-    ],
+    file: `${R}apply/apply-atomic.ts`,
+    find: 'if (checked.failure !== null) return refuse(at, checked.failure);',
+    replace: '',
   },
 ];

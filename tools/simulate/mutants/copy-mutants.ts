@@ -6,190 +6,140 @@ const R = 'core/replication/';
 export const COPY_MUTANTS: readonly Mutant[] = [
   {
     name: 'no change is ever noted',
-    edits: [
-      {
-        file: `${R}state/copies.ts`,
-        find: 'state.head.changedT = t;',
-        replace: 'state.head.changedT = 0 * t;',
-      },
-    ],
+    file: `${R}state/copies.ts`,
+    find: 'state.head.changedT = t;',
+    replace: 'state.head.changedT = 0 * t;',
   },
   {
     name: 'a fill over a live response is no change',
-    edits: [
-      {
-        file: `${R}apply/apply-fill.ts`,
-        find: 'if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));',
-        replace: '',
-      },
-    ],
+    file: `${R}apply/apply-fill.ts`,
+    find: 'if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));',
+    replace: '',
   },
   {
     name: 'an eviction is no change',
-    edits: [{ file: `${R}apply/apply-removal.ts`, find: "command.type === 'evict' || (", replace: '(' }],
+    file: `${R}apply/apply-removal.ts`,
+    find: "command.type === 'evict' || (",
+    replace: '(',
   },
   {
     name: 'the higher bound counts',
-    edits: [
-      {
-        file: `${R}client/group-freshness.ts`,
-        find: 'found.until - Math.max(0, found.boundMs - boundMs)',
-        replace: 'found.until + Math.max(0, boundMs - Infinity)',
-      },
-    ],
+    file: `${R}client/group-freshness.ts`,
+    find: 'found.until - Math.max(0, found.boundMs - boundMs)',
+    replace: 'found.until + Math.max(0, boundMs - Infinity)',
   },
   {
     name: 'copies outlive the freshness of what they show',
-    edits: [
-      {
-        file: 'core/cache/memory/reply-cache.ts',
-        find: 'if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);',
-        replace: '',
-      },
-    ],
+    file: 'core/cache/memory/reply-cache.ts',
+    find: 'if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);',
+    replace: '',
   },
   {
     name: 'a stale copy lasts beyond the bound',
-    edits: [
-      {
-        file: 'core/cache/memory/reply-cache.ts',
-        find: 'renewal.staleUntil = until;',
-        replace: 'renewal.staleUntil = until + 5_000;',
-      },
-    ],
+    file: 'core/cache/memory/reply-cache.ts',
+    find: 'renewal.staleUntil = until;',
+    replace: 'renewal.staleUntil = until + 5_000;',
   },
   {
     name: 'time is trusted across restarts',
-    edits: [
-      {
-        file: `${R}state/copies.ts`,
-        find: 'return writtenAt >= state.head.clockT;',
-        replace: 'return writtenAt >= 0 * state.head.clockT;',
-      },
-    ],
+    file: `${R}state/copies.ts`,
+    find: 'return writtenAt >= state.head.clockT;',
+    replace: 'return writtenAt >= 0 * state.head.clockT;',
   },
   {
     name: 'a backup evaluates freshness by its own clock',
-    edits: [
-      {
-        file: `${R}reads/freshness.ts`,
-        find: 'if (primary !== null) return primaryTime(state, nowMs);',
-        replace: 'if (primary !== null || latestT === null) return nowMs;',
-      },
-    ],
+    file: `${R}reads/freshness.ts`,
+    find: 'if (primary !== null) return primaryTime(state, nowMs);',
+    replace: 'if (primary !== null || latestT === null) return nowMs;',
   },
   {
     name: 'a fill that was stored long ago is a copy again',
-    edits: [
-      {
-        file: `${R}primary/commit.ts`,
-        find: 'const isStoredHere = row?.writtenAt === appliedT && row.item === item;',
-        replace: 'const isStoredHere = row?.writtenAt !== appliedT + 1 || row.item === item;',
-      },
-    ],
+    file: `${R}primary/commit.ts`,
+    find: 'const isStoredHere = row?.writtenAt === appliedT && row.item === item;',
+    replace: 'const isStoredHere = row?.writtenAt !== appliedT + 1 || row.item === item;',
   },
   {
     name: 'a change is left out of the list',
-    edits: [{ file: `${R}state/copies.ts`, find: 'list.slice(seen + 1)', replace: 'list.slice(seen + 2)' }],
+    file: `${R}state/copies.ts`,
+    find: 'list.slice(seen + 1)',
+    replace: 'list.slice(seen + 2)',
   },
   {
     name: 'a replica hides that its list was truncated',
-    edits: [
-      {
-        file: `${R}state/copies.ts`,
-        find: 'recent.afterT = (recent.list.shift() as Change)[0];',
-        replace: 'recent.list.shift();',
-      },
-    ],
+    file: `${R}state/copies.ts`,
+    find: 'recent.afterT = (recent.list.shift() as Change)[0];',
+    replace: 'recent.list.shift();',
   },
   {
     name: 'a replica hides that it has forgotten changes',
-    edits: [
-      { file: `${R}state/copies.ts`, find: 'afterT: seen < 0 ? afterT : seenT', replace: 'afterT: seenT' },
-    ],
+    file: `${R}state/copies.ts`,
+    find: 'afterT: seen < 0 ? afterT : seenT',
+    replace: 'afterT: seenT',
   },
   {
     name: 'a replica that boots knows of no earlier change',
-    edits: [{ file: `${R}state/initial-state.ts`, find: 'afterT: head.changedT', replace: 'afterT: 0' }],
+    file: `${R}state/initial-state.ts`,
+    find: 'afterT: head.changedT',
+    replace: 'afterT: 0',
   },
   {
     name: 'the list of changes outlives a snapshot',
-    edits: [
-      {
-        file: `${R}recovery/install.ts`,
-        find: 'state.recentChanges = { afterT: changedT, list: [] };',
-        replace: '',
-      },
-    ],
+    file: `${R}recovery/install.ts`,
+    find: 'state.recentChanges = { afterT: changedT, list: [] };',
+    replace: '',
   },
   {
     name: 'an edge ignores a gap in the changes',
-    edits: [
-      { file: `${R}client/known-changes.ts`, find: 'return this.#times.has(t);', replace: 'return true;' },
-    ],
+    file: `${R}client/known-changes.ts`,
+    find: 'return this.#times.has(t);',
+    replace: 'return true;',
   },
   {
     name: 'an edge spares copies from before the changes that it knows',
-    edits: [{ file: `${R}client/known-changes.ts`, find: 'appliedT >= this.#fromT && ', replace: '' }],
+    file: `${R}client/known-changes.ts`,
+    find: 'appliedT >= this.#fromT && ',
+    replace: '',
   },
   {
     name: 'an edge hides that it has forgotten changes',
-    edits: [
-      { file: `${R}client/known-changes.ts`, find: 'this.#fromT = Math.max(this.#fromT, t);', replace: '' },
-    ],
+    file: `${R}client/known-changes.ts`,
+    find: 'this.#fromT = Math.max(this.#fromT, t);',
+    replace: '',
   },
   {
     name: 'a copy has no marks of prefixes',
-    edits: [
-      {
-        file: `${R}state/change-marks.ts`,
-        find: "kind !== 'url' &&",
-        replace: "kind !== 'url' && kind !== 'prefix' &&",
-      },
-    ],
+    file: `${R}state/change-marks.ts`,
+    find: "kind !== 'url' &&",
+    replace: "kind !== 'url' && kind !== 'prefix' &&",
   },
   {
     name: 'a purge of response tags has a mark that no copy has',
-    edits: [
-      {
-        file: `${R}state/change-marks.ts`,
-        find: "scopeOf({ type: 'tag', tag: selector.tag })",
-        replace: 'scopeOf(selector)',
-      },
-    ],
+    file: `${R}state/change-marks.ts`,
+    find: "scopeOf({ type: 'tag', tag: selector.tag })",
+    replace: 'scopeOf(selector)',
   },
   {
     name: 'a purge through an edge spares its copies',
-    edits: [
-      {
-        file: 'core/cache/memory/reply-cache.ts',
-        find: 'purged.has(mark)) ?? true',
-        replace: 'false) ?? true',
-      },
-    ],
+    file: 'core/cache/memory/reply-cache.ts',
+    find: 'purged.has(mark)) ?? true',
+    replace: 'false) ?? true',
   },
   {
     name: 'a purge through an edge spares copies without marks',
-    edits: [
-      {
-        file: 'core/cache/memory/reply-cache.ts',
-        find: 'purged.has(mark)) ?? true',
-        replace: 'purged.has(mark)) ?? false',
-      },
-    ],
+    file: 'core/cache/memory/reply-cache.ts',
+    find: 'purged.has(mark)) ?? true',
+    replace: 'purged.has(mark)) ?? false',
   },
   {
     name: 'a shared copy outlives the freshness of what it shows',
-    edits: [{ file: `${R}client/copy-freshness.ts`, find: 'endsT - 1', replace: 'Infinity' }],
+    file: `${R}client/copy-freshness.ts`,
+    find: 'endsT - 1',
+    replace: 'Infinity',
   },
   {
     name: 'a shared copy counts as newer than a purge that concerns it',
-    edits: [
-      {
-        file: `${R}client/copy-freshness.ts`,
-        find: 'knownT === group?.appliedT ? group.position : copy.place',
-        replace: 'this.#groups.get(groupId)?.position ?? copy.place',
-      },
-    ],
+    file: `${R}client/copy-freshness.ts`,
+    find: 'knownT === group?.appliedT ? group.position : copy.place',
+    replace: 'this.#groups.get(groupId)?.position ?? copy.place',
   },
 ];

@@ -19,22 +19,16 @@ const JOB = 'core/resharding/job/transitions.ts';
 const BUGS: readonly Mutant[] = [
   {
     name: 'seal evaluated on arrival',
-    edits: [
-      {
-        file: APPLY,
-        find: "if (isRejectedAsMoved(step, item.command)) return { type: 'moved' };",
-        replace: '',
-      },
-    ],
+    file: APPLY,
+    find: "if (isRejectedAsMoved(step, item.command)) return { type: 'moved' };",
+    replace: '',
   },
   {
     name: 'seal lapses',
-    edits: [
-      {
-        file: HANDOVER,
-        find: '{ attempt, lifted: attempt - 1 }',
-        replace: '{ attempt, lifted: attempt - 1, t: point.t }',
-      },
+    file: HANDOVER,
+    find: '{ attempt, lifted: attempt - 1 }',
+    replace: '{ attempt, lifted: attempt - 1, t: point.t }',
+    also: [
       {
         file: GATE,
         find: 'return isSealed(group) || isClosed(group);',
@@ -50,47 +44,41 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'late seal accepted',
-    edits: [
-      {
-        file: HANDOVER,
-        find: 'attempt <= seal.lifted || attempt <= seal.attempt',
-        replace: 'attempt <= seal.attempt',
-      },
-    ],
+    file: HANDOVER,
+    find: 'attempt <= seal.lifted || attempt <= seal.attempt',
+    replace: 'attempt <= seal.attempt',
   },
   {
     name: 'late unseal accepted',
-    edits: [{ file: HANDOVER, find: 'seal.attempt > lifted ? DONE : setSeal', replace: 'setSeal' }],
+    file: HANDOVER,
+    find: 'seal.attempt > lifted ? DONE : setSeal',
+    replace: 'setSeal',
   },
   {
     name: 'publish after cancel',
-    edits: [
-      {
-        file: JOB,
-        find: 'return isCurrentAttempt ? publish(',
-        replace: "return isCurrentAttempt || pairs.phase === 'copying' ? publish(",
-      },
-    ],
+    file: JOB,
+    find: 'return isCurrentAttempt ? publish(',
+    replace: "return isCurrentAttempt || pairs.phase === 'copying' ? publish(",
   },
   {
     name: 'open before publish',
-    edits: [
-      {
-        file: SWITCH,
-        find: "const decided = yield* callDirectory({ type: 'publish'",
-        replace:
-          "yield* submitToAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* callDirectory({ type: 'publish'",
-      },
-    ],
+    file: SWITCH,
+    find: "const decided = yield* callDirectory({ type: 'publish'",
+    replace:
+      "yield* submitToAll(targets, { type: 'open' }, CALL_MS);\n  const decided = yield* callDirectory({ type: 'publish'",
   },
   {
     name: 'final page too early',
-    edits: [{ file: PAGE, find: 'final: isCurrent && ', replace: 'final: ' }],
+    file: PAGE,
+    find: 'final: isCurrent && ',
+    replace: 'final: ',
   },
   {
     name: 'final page of an older attempt',
-    edits: [
-      { file: COPY, find: 'intake.final === goal.final', replace: 'intake.final > 0' },
+    file: COPY,
+    find: 'intake.final === goal.final',
+    replace: 'intake.final > 0',
+    also: [
       {
         file: HANDOVER,
         find: 'cursor, final, fence: Math.max(',
@@ -100,63 +88,59 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'take ignores the cursor',
-    edits: [{ file: HANDOVER, find: ' || after !== before.pages', replace: '' }],
+    file: HANDOVER,
+    find: ' || after !== before.pages',
+    replace: '',
   },
   {
     name: 'feed skips touch',
-    edits: [
-      {
-        file: FEED,
-        find: "command.ttlMs === 'keep' ? [] : [{ type: 'touch', key: command.key }]",
-        replace: '[]',
-      },
-    ],
+    file: FEED,
+    find: "command.ttlMs === 'keep' ? [] : [{ type: 'touch', key: command.key }]",
+    replace: '[]',
   },
   {
     name: 'feed skips purges',
-    edits: [{ file: PAGE, find: "if (item.type === 'purge') purged.push(item.scope);", replace: '' }],
+    file: PAGE,
+    find: "if (item.type === 'purge') purged.push(item.scope);",
+    replace: '',
   },
   {
     name: 'feed replays the purge command',
-    edits: [{ file: FEED, find: 'if (stamp.op === op && stamp.item === item) {', replace: '{' }],
+    file: FEED,
+    find: 'if (stamp.op === op && stamp.item === item) {',
+    replace: '{',
   },
   {
     name: 'carried stamp covers all sources',
-    edits: [
-      {
-        file: SCOPE,
-        find: 'scope: string, source: number): string {',
-        replace: 'scope: string, _: number, source = 0): string {',
-      },
-    ],
+    file: SCOPE,
+    find: 'scope: string, source: number): string {',
+    replace: 'scope: string, _: number, source = 0): string {',
   },
   {
     name: 'request ids left behind',
-    edits: [{ file: PAGE, find: 'requests: requests.carried,', replace: 'requests: [],' }],
+    file: PAGE,
+    find: 'requests: requests.carried,',
+    replace: 'requests: [],',
   },
   {
     name: 'seal during a purge',
-    edits: [
-      {
-        file: DRIVER,
-        find: 'if (!(yield* holdPurges())) return WAIT_FOR_PURGE;\n  // The first',
-        replace: '// The first',
-      },
-      { file: SWITCH, find: '[holdPurges(), ...(last', replace: '[...(last' },
-    ],
+    file: DRIVER,
+    find: 'if (!(yield* holdPurges())) return WAIT_FOR_PURGE;\n  // The first',
+    replace: '// The first',
+    also: [{ file: SWITCH, find: '[holdPurges(), ...(last', replace: '[...(last' }],
   },
   {
     name: 'final page with an intent',
-    edits: [{ file: PAGE, find: ' && !hasIntents(step)', replace: '' }],
+    file: PAGE,
+    find: ' && !hasIntents(step)',
+    replace: '',
   },
   {
     name: 'read checked on arrival',
-    edits: [
-      {
-        file: READS,
-        find: 'movedRefusal(step) ?? cededRefusal(step, key)',
-        replace: 'cededRefusal(step, key)',
-      },
+    file: READS,
+    find: 'movedRefusal(step) ?? cededRefusal(step, key)',
+    replace: 'cededRefusal(step, key)',
+    also: [
       {
         file: READS,
         find: '  const span = request.level',
@@ -167,32 +151,22 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'seal missing from snapshots',
-    edits: [
-      {
-        file: SNAPSHOT,
-        find: 'after, to, writes, end }',
-        replace: "after, to, writes: writes.filter((one) => one.record?.kind !== 'seal'), end }",
-      },
-    ],
+    file: SNAPSHOT,
+    find: 'after, to, writes, end }',
+    replace: "after, to, writes: writes.filter((one) => one.record?.kind !== 'seal'), end }",
   },
   {
     name: 'restore leaves the old groups serving',
-    edits: [
-      {
-        file: DRIVER,
-        find: '(attempt) => underSeal(part, attempt, limitMs))',
-        replace: '() => holdPurges())',
-      },
-    ],
+    file: DRIVER,
+    find: '(attempt) => underSeal(part, attempt, limitMs))',
+    replace: '() => holdPurges())',
   },
   {
     name: 'restore keeps the generation of fences',
-    edits: [
-      {
-        file: 'worker/control-plane/backup/replace-data.ts',
-        find: '/^m[0-9a-z]+-[0-9a-z]+$/.test(id) && ',
-        replace: '',
-      },
+    file: 'worker/control-plane/backup/replace-data.ts',
+    find: '/^m[0-9a-z]+-[0-9a-z]+$/.test(id) && ',
+    replace: '',
+    also: [
       {
         file: JOB,
         find: 'Math.max(leastGeneration, highestGeneration(sources) + (isResize ? 0 : 1))',
@@ -202,18 +176,22 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'survivor stops at its commit',
-    edits: [{ file: FROZEN, find: '  state.head.commit = state.log.last.op;\n', replace: '' }],
+    file: FROZEN,
+    find: '  state.head.commit = state.log.last.op;\n',
+    replace: '',
   },
   {
     name: 'fences start again in a new group',
-    edits: [{ file: HANDOVER, find: 'if (leadMs > 0) head.etagLeadMs = leadMs;', replace: '' }],
+    file: HANDOVER,
+    find: 'if (leadMs > 0) head.etagLeadMs = leadMs;',
+    replace: '',
   },
   {
     name: 'lifetimes travel as instants',
-    edits: [
-      { file: PAGE, find: 'expireAt === null ? null : expireAt - t', replace: 'expireAt' },
-      { file: HANDOVER, find: 'point.t + leftMs', replace: 'leftMs' },
-    ],
+    file: PAGE,
+    find: 'expireAt === null ? null : expireAt - t',
+    replace: 'expireAt',
+    also: [{ file: HANDOVER, find: 'point.t + leftMs', replace: 'leftMs' }],
   },
 ];
 

@@ -6,32 +6,22 @@ const R = 'core/replication/';
 export const LOCK_MUTANTS: readonly Mutant[] = [
   {
     name: 'fences begin again after a shard reset',
-    edits: [
-      {
-        file: `${R}state/fence.ts`,
-        find: 'generationOf(before) + 1,',
-        replace: 'generationOf(before),',
-      },
-    ],
+    file: `${R}state/fence.ts`,
+    find: 'generationOf(before) + 1,',
+    replace: 'generationOf(before),',
   },
   {
     name: 'fences count ops, which a storage that is put back counts again',
-    edits: [
-      {
-        file: `${R}primary/timed-etags.ts`,
-        find: 'if (head.timedFrom > 0 || primary.isTimedLogged) return true;',
-        replace: 'if (head.timedFrom >= 0) return true;',
-      },
-    ],
+    file: `${R}primary/timed-etags.ts`,
+    find: 'if (head.timedFrom > 0 || primary.isTimedLogged) return true;',
+    replace: 'if (head.timedFrom >= 0) return true;',
   },
   {
     name: 'a touch changes the ETag',
-    edits: [
-      {
-        file: `${R}apply/apply-touch.ts`,
-        find: 'const touched = { ...row,',
-        replace: 'const touched = { ...row, viewstamp: point.stamp, item: point.item, writtenAt: point.t,',
-      },
+    file: `${R}apply/apply-touch.ts`,
+    find: 'const touched = { ...row,',
+    replace: 'const touched = { ...row, viewstamp: point.stamp, item: point.item, writtenAt: point.t,',
+    also: [
       {
         file: `${R}apply/apply-touch.ts`,
         find: "recordChange(step, point, marksOfKey(row.key));\n  return { type: 'touched', etag: etagOf(row,",
@@ -42,36 +32,26 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a touch ignores the ETag',
-    edits: [{ file: `${R}apply/apply-touch.ts`, find: 'if (failure !== null) return failure;', replace: '' }],
+    file: `${R}apply/apply-touch.ts`,
+    find: 'if (failure !== null) return failure;',
+    replace: '',
   },
   {
     name: 'held entry evicted',
-    edits: [
-      {
-        file: `${R}apply/apply-put.ts`,
-        find: 'return isHeld ? { expireAt, isHeld } : { expireAt };',
-        replace: 'return { expireAt };',
-      },
-    ],
+    file: `${R}apply/apply-put.ts`,
+    find: 'return isHeld ? { expireAt, isHeld } : { expireAt };',
+    replace: 'return { expireAt };',
   },
   {
     name: 'held entry evicted after a touch',
-    edits: [
-      {
-        file: `${R}apply/apply-touch.ts`,
-        find: 'storeRow(step, touched);',
-        replace: 'storeRow(step, { ...touched, isHeld: undefined } as never);',
-      },
-    ],
+    file: `${R}apply/apply-touch.ts`,
+    find: 'storeRow(step, touched);',
+    replace: 'storeRow(step, { ...touched, isHeld: undefined } as never);',
   },
   {
     name: 'reads of one call are confirmed one by one',
-    edits: [
-      {
-        file: `${R}reads/reads.ts`,
-        find: 'const round = nextRound(primary);',
-        replace: 'const round = nextRound(primary) + (primary.waitingReads.length % 2);',
-      },
-    ],
+    file: `${R}reads/reads.ts`,
+    find: 'const round = nextRound(primary);',
+    replace: 'const round = nextRound(primary) + (primary.waitingReads.length % 2);',
   },
 ];

@@ -7,26 +7,22 @@ const ADMITTED = 'return incarnationOf(head, identity.memberId) === identity.inc
 export const LOSS_MUTANTS: readonly Mutant[] = [
   {
     name: 'blank replica votes',
-    edits: [{ file: `${R}state/incarnations.ts`, find: ADMITTED, replace: 'return true;' }],
+    file: `${R}state/incarnations.ts`,
+    find: ADMITTED,
+    replace: 'return true;',
   },
   {
     name: 'readmission without a logged op',
-    edits: [
-      {
-        file: `${R}state/incarnations.ts`,
-        find: ADMITTED,
-        replace: ADMITTED.replace(';', ' || head.applied > 0;'),
-      },
-    ],
+    file: `${R}state/incarnations.ts`,
+    find: ADMITTED,
+    replace: ADMITTED.replace(';', ' || head.applied > 0;'),
   },
   {
     name: "old incarnation's vote counted",
-    edits: [
-      {
-        file: `${R}receive.ts`,
-        find: "if (message.incarnation < newestIncarnation(step.state, from)) return 'old-incarnation';",
-        replace: '',
-      },
+    file: `${R}receive.ts`,
+    find: "if (message.incarnation < newestIncarnation(step.state, from)) return 'old-incarnation';",
+    replace: '',
+    also: [
       {
         file: `${R}receive.ts`,
         find: "if (peer !== undefined && message.incarnation < peer.incarnation) return 'old-incarnation';",
@@ -51,46 +47,30 @@ export const LOSS_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'readmission believed before it is committed',
-    edits: [
-      {
-        file: `${R}state/incarnations.ts`,
-        find: "export function isAdmitted({ head, identity }: Pick<ReplicaState, 'head' | 'identity'>): boolean {",
-        replace:
-          'export function isAdmitted({ head, identity, log }: ReplicaState): boolean {\n' +
-          '  if (log !== undefined) return newestIncarnation({ head, log } as ReplicaState, identity.memberId) === identity.incarnation;',
-      },
-    ],
+    file: `${R}state/incarnations.ts`,
+    find: "export function isAdmitted({ head, identity }: Pick<ReplicaState, 'head' | 'identity'>): boolean {",
+    replace:
+      'export function isAdmitted({ head, identity, log }: ReplicaState): boolean {\n' +
+      '  if (log !== undefined) return newestIncarnation({ head, log } as ReplicaState, identity.memberId) === identity.incarnation;',
   },
   {
     name: "readmission committed by the replica's own vote",
-    edits: [
-      {
-        file: `${R}receive.ts`,
-        find: 'if (body.op <= state.log.last.op) onPrepareOk(peer, body.op, body.commit);',
-        replace:
-          'if (body.op <= state.log.last.op) onPrepareOk(peer, body.op, body.commit);\n' +
-          '      peer.isVoter = true;\n      advanceCommit(step, primary);',
-      },
-    ],
+    file: `${R}receive.ts`,
+    find: 'if (body.op <= state.log.last.op) onPrepareOk(peer, body.op, body.commit);',
+    replace:
+      'if (body.op <= state.log.last.op) onPrepareOk(peer, body.op, body.commit);\n' +
+      '      peer.isVoter = true;\n      advanceCommit(step, primary);',
   },
   {
     name: 'a storage that was set back goes on',
-    edits: [
-      {
-        file: `${R}recovery/rollback-alarm.ts`,
-        find: 'if (!isNewer(seen, { view, op: log.last.op })) return;',
-        replace: 'if (seen !== null) return;',
-      },
-    ],
+    file: `${R}recovery/rollback-alarm.ts`,
+    find: 'if (!isNewer(seen, { view, op: log.last.op })) return;',
+    replace: 'if (seen !== null) return;',
   },
   {
     name: 'a storage is given up in memory only',
-    edits: [
-      {
-        file: `${R}finish-step.ts`,
-        find: "return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...events, { type: 'lost' }];",
-        replace: "return incarnation > 0 ? [...events, { type: 'lost' }] : [];",
-      },
-    ],
+    file: `${R}finish-step.ts`,
+    find: "return [{ type: 'persist', writes: [{ type: 'forsaken', incarnation }] }, ...events, { type: 'lost' }];",
+    replace: "return incarnation > 0 ? [...events, { type: 'lost' }] : [];",
   },
 ];

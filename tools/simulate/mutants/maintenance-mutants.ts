@@ -7,42 +7,44 @@ const ALARM = `${R}primary/alarm.ts`;
 export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a group at rest keeps what was purged',
-    edits: [{ file: ALARM, find: 'discardDueT(state, primary), ', replace: '' }],
+    file: ALARM,
+    find: 'discardDueT(state, primary), ',
+    replace: '',
   },
   {
     name: 'a quiesced group keeps expired entries',
-    edits: [{ file: ALARM, find: 'expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS', replace: 'Infinity' }],
+    file: ALARM,
+    find: 'expiryDue(state) + QUIESCED_EXPIRY_DELAY_MS',
+    replace: 'Infinity',
   },
   {
     name: 'a quiet log keeps its tombstones',
-    edits: [{ file: ALARM, find: ', noOpDueT(state, primary)', replace: '' }],
+    file: ALARM,
+    find: ', noOpDueT(state, primary)',
+    replace: '',
   },
   {
     name: 'only many ops in one instance make a replica forget',
-    edits: [{ file: `${R}apply/apply.ts`, find: 'step.state.sweptAtOp = -Infinity;', replace: ';' }],
+    file: `${R}apply/apply.ts`,
+    find: 'step.state.sweptAtOp = -Infinity;',
+    replace: ';',
   },
   {
     name: 'hibernation forgets that a sweep is due',
-    edits: [
-      {
-        file: `${R}state/initial-state.ts`,
-        find: 'store.maintenance() ?? initialMaintenance(store.newestChunkAt())',
-        replace: '{ ...(store.maintenance() ?? initialMaintenance(null)), unusedAt: null }',
-      },
-    ],
+    file: `${R}state/initial-state.ts`,
+    find: 'store.maintenance() ?? initialMaintenance(store.newestChunkAt())',
+    replace: '{ ...(store.maintenance() ?? initialMaintenance(null)), unusedAt: null }',
   },
   {
     name: 'a restarted primary does not scan for stamps',
-    edits: [{ file: `${R}replica.ts`, find: 'resumeMaintenance(current, primary);', replace: '' }],
+    file: `${R}replica.ts`,
+    find: 'resumeMaintenance(current, primary);',
+    replace: '',
   },
   {
     name: 'a pass leaves rows that are purged and expired',
-    edits: [
-      {
-        file: `${R}primary/discard.ts`,
-        find: "visibility.type === 'expired' ? 'expire' : 'discard'",
-        replace: "'discard'",
-      },
-    ],
+    file: `${R}primary/discard.ts`,
+    find: "visibility.type === 'expired' ? 'expire' : 'discard'",
+    replace: "'discard'",
   },
 ];

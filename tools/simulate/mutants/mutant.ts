@@ -9,10 +9,13 @@ export interface Edit {
   readonly replace: string;
 }
 
-export interface Mutant {
+export interface Mutant extends Edit {
   /** What is wrong, in a few words. */
   readonly name: string;
-  readonly edits: readonly Edit[];
+  /** For the few bugs that take more than one edit. */
+  readonly also?: readonly Edit[];
   /** For a bug that only the sharded world can meet. The others are left to the other profiles. */
   readonly profile?: 'growth' | 'transactions';
 }
+
+export const editsOf = (mutant: Mutant): readonly Edit[] => [mutant, ...(mutant.also ?? [])];

@@ -3,7 +3,9 @@ import type { Mutant } from './mutant.ts';
 
 const inGate = (name: string, find: string, replace: string): Mutant => ({
   name,
-  edits: [{ file: 'core/overload/call-gate.ts', find, replace }],
+  file: 'core/overload/call-gate.ts',
+  find,
+  replace,
 });
 
 export const OVERLOAD_MUTANTS: readonly Mutant[] = [

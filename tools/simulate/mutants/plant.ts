@@ -2,7 +2,7 @@
 // and other threads are not affected.
 import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
-import type { Edit, Mutant } from './mutant.ts';
+import { type Edit, editsOf, type Mutant } from './mutant.ts';
 
 const ROOT = new URL('../../../', import.meta.url);
 
@@ -18,22 +18,22 @@ export function mutate(source: string, { file, find, replace }: Edit): string {
 }
 
 /** Throws if the mutant does not fit the code. */
-export function checkMutant({ name, edits }: Mutant): void {
-  for (const edit of edits) {
+export function checkMutant(mutant: Mutant): void {
+  for (const edit of editsOf(mutant)) {
     try {
       mutate(readFileSync(new URL(edit.file, ROOT), 'utf8'), edit);
     } catch (error) {
-      throw new Error(`The mutant "${name}" does not fit the code: ${(error as Error).message}`);
+      throw new Error(`The mutant "${mutant.name}" does not fit the code: ${(error as Error).message}`);
     }
   }
 }
 
 /** Modules that this thread loads from now on have the bug. */
-export function plant({ edits }: Mutant): void {
+export function plant(mutant: Mutant): void {
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context);
-      const ours = edits.filter(({ file }) => url === new URL(file, ROOT).href);
+      const ours = editsOf(mutant).filter(({ file }) => url === new URL(file, ROOT).href);
       if (ours.length === 0) return loaded;
       if (loaded.source == null) throw new Error(`There is no source of ${url}`);
       const text =

@@ -4,93 +4,56 @@ import type { Mutant } from './mutant.ts';
 export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge acknowledged after a partial fan-out',
-    edits: [
-      {
-        file: 'core/purging/purge-tracker.ts',
-        find: 'if (missingIn(this.#targets).length > 0) return false;',
-        replace: 'if (missingIn(this.#targets).length >= Math.max(1, this.#targets.length)) return false;',
-      },
-    ],
+    file: 'core/purging/purge-tracker.ts',
+    find: 'if (missingIn(this.#targets).length > 0) return false;',
+    replace: 'if (missingIn(this.#targets).length >= Math.max(1, this.#targets.length)) return false;',
   },
   {
     name: 'purge planned for one shard only',
-    edits: [
-      {
-        file: 'core/purging/plan-purge.ts',
-        find: 'const concerned = scopes.filter(({ kind }) => kind === null || mayHold(group, kind));',
-        replace: 'const concerned = group.shard === 0 ? scopes : [];',
-      },
-    ],
+    file: 'core/purging/plan-purge.ts',
+    find: 'const concerned = scopes.filter(({ kind }) => kind === null || mayHold(group, kind));',
+    replace: 'const concerned = group.shard === 0 ? scopes : [];',
   },
   {
     name: 'the only copy does not check whether it has the newest purge',
-    edits: [
-      {
-        file: 'core/purging/rollback-detector.ts',
-        find: 'this.#isDiscarded = position === undefined || isAnother;',
-        replace: '',
-      },
-    ],
+    file: 'core/purging/rollback-detector.ts',
+    find: 'this.#isDiscarded = position === undefined || isAnother;',
+    replace: '',
   },
   {
     name: 'the only copy takes any op for the purge at its position',
-    edits: [
-      {
-        file: 'core/purging/rollback-detector.ts',
-        find: 'this.#isDiscarded = position === undefined || isAnother;',
-        replace: 'this.#isDiscarded = position === undefined;',
-      },
-    ],
+    file: 'core/purging/rollback-detector.ts',
+    find: 'this.#isDiscarded = position === undefined || isAnother;',
+    replace: 'this.#isDiscarded = position === undefined;',
   },
   {
     name: 'strict purge acknowledged at its commit',
-    edits: [
-      {
-        file: 'core/purging/purge-tracker.ts',
-        find: 'return Math.max(0, this.strictMs(purgeId) - (nowMs - knownAt));',
-        replace: 'return Math.min(0, this.strictMs(purgeId) - (nowMs - knownAt));',
-      },
-    ],
+    file: 'core/purging/purge-tracker.ts',
+    find: 'return Math.max(0, this.strictMs(purgeId) - (nowMs - knownAt));',
+    replace: 'return Math.min(0, this.strictMs(purgeId) - (nowMs - knownAt));',
   },
   {
     name: 'strict purge counted by the clock of another instance',
-    edits: [
-      {
-        file: 'core/purging/purge-tracker.ts',
-        find: 'const knownAt = this.#knownDoneAt.get(purgeId) ?? nowMs;',
-        replace:
-          'const knownAt = this.#knownDoneAt.get(purgeId) ?? this.#store.find(purgeId)?.doneAt ?? nowMs;',
-      },
-    ],
+    file: 'core/purging/purge-tracker.ts',
+    find: 'const knownAt = this.#knownDoneAt.get(purgeId) ?? nowMs;',
+    replace: 'const knownAt = this.#knownDoneAt.get(purgeId) ?? this.#store.find(purgeId)?.doneAt ?? nowMs;',
   },
   {
     name: 'edge forgets the purges that it had made',
-    edits: [
-      {
-        file: 'core/replication/client/purges-seen.ts',
-        find: 'lastIn: (groupId) => last.get(groupId) ?? null,',
-        replace: "lastIn: (groupId) => last.get(groupId + '?') ?? null,",
-      },
-    ],
+    file: 'core/replication/client/purges-seen.ts',
+    find: 'lastIn: (groupId) => last.get(groupId) ?? null,',
+    replace: "lastIn: (groupId) => last.get(groupId + '?') ?? null,",
   },
   {
     name: 'copies of before a purge are kept after it',
-    edits: [
-      {
-        file: 'core/cache/memory/reply-cache.ts',
-        find: 'if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;',
-        replace: 'if (!mayBeUsed(held, nowMs)) return;',
-      },
-    ],
+    file: 'core/cache/memory/reply-cache.ts',
+    find: 'if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;',
+    replace: 'if (!mayBeUsed(held, nowMs)) return;',
   },
   {
     name: 'call refused as a whole, though part of it was done',
-    edits: [
-      {
-        file: 'core/sharding/group-call.ts',
-        find: '  if (failure.isPartlyDone === true) return true;\n',
-        replace: '',
-      },
-    ],
+    file: 'core/sharding/group-call.ts',
+    find: '  if (failure.isPartlyDone === true) return true;\n',
+    replace: '',
   },
 ];

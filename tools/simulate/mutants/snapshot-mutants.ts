@@ -8,15 +8,11 @@ const SENT_PART = 'const { writes, to } = store.snapshotPart(after, PART_BYTES);
 function missing(name: string, type: string): Mutant {
   return {
     name: `${name} missing from snapshots`,
-    edits: [
-      {
-        file: `${R}recovery/snapshot-source.ts`,
-        find: SENT_PART,
-        replace:
-          'const { writes: all, to } = store.snapshotPart(after, PART_BYTES);\n' +
-          `  const writes = all.filter((write) => write.type !== '${type}');`,
-      },
-    ],
+    file: `${R}recovery/snapshot-source.ts`,
+    find: SENT_PART,
+    replace:
+      'const { writes: all, to } = store.snapshotPart(after, PART_BYTES);\n' +
+      `  const writes = all.filter((write) => write.type !== '${type}');`,
   };
 }
 
@@ -26,32 +22,20 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   missing('tombstones', 'tombstone'),
   {
     name: 'snapshot merges instead of replacing',
-    edits: [
-      {
-        file: `${R}recovery/install.ts`,
-        find: "step.writes.push({ type: 'replaceRange', after: part.after, to: part.to, writes: part.writes });",
-        replace: 'step.writes.push(...part.writes);',
-      },
-    ],
+    file: `${R}recovery/install.ts`,
+    find: "step.writes.push({ type: 'replaceRange', after: part.after, to: part.to, writes: part.writes });",
+    replace: 'step.writes.push(...part.writes);',
   },
   {
     name: 'parts of different ops',
-    edits: [
-      {
-        file: `${R}recovery/snapshot-source.ts`,
-        find: 'return state.snapshot === null && !state.isInstalling;',
-        replace: 'return !state.isInstalling;',
-      },
-    ],
+    file: `${R}recovery/snapshot-source.ts`,
+    find: 'return state.snapshot === null && !state.isInstalling;',
+    replace: 'return !state.isInstalling;',
   },
   {
     name: 'snapshots without what is only in memory',
-    edits: [
-      {
-        file: `${R}recovery/snapshot-source.ts`,
-        find: 'if (state.overlay.ops === 0) return true;',
-        replace: 'if (state.snapshots > 0) return true;',
-      },
-    ],
+    file: `${R}recovery/snapshot-source.ts`,
+    find: 'if (state.overlay.ops === 0) return true;',
+    replace: 'if (state.snapshots > 0) return true;',
   },
 ];

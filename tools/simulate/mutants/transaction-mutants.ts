@@ -17,54 +17,46 @@ const EXPORT_READ = 'durable-objects/shard-replica/kv-export.ts';
 const BUGS: readonly Mutant[] = [
   {
     name: 'outcome forgotten by time',
-    edits: [
-      { file: SETTLE, find: '.filter((part) => layout.has(part.groupId))', replace: '.filter(() => false)' },
-    ],
+    file: SETTLE,
+    find: '.filter((part) => layout.has(part.groupId))',
+    replace: '.filter(() => false)',
   },
   {
     name: 'commit after the deadline',
-    edits: [
-      {
-        file: COMMIT,
-        find: 'const isOpen = decided === undefined && point.t <= home.deadline;',
-        replace: 'const isOpen = decided === undefined;',
-      },
-    ],
+    file: COMMIT,
+    find: 'const isOpen = decided === undefined && point.t <= home.deadline;',
+    replace: 'const isOpen = decided === undefined;',
   },
   {
     name: 'settle before the deadline leaves no record',
-    edits: [
-      {
-        file: COMMIT,
-        find: 'if (decided === undefined && point.t <= command.home.deadline) recordDecision(step, point, command, null);',
-        replace: '',
-      },
-    ],
+    file: COMMIT,
+    find: 'if (decided === undefined && point.t <= command.home.deadline) recordDecision(step, point, command, null);',
+    replace: '',
   },
   {
     name: 'refusal not recorded',
-    edits: [
-      {
-        file: COMMIT,
-        find: 'if (isOpen) recordDecision(step, point, command, null);\n    return { ...decision, result: null',
-        replace: 'return { ...decision, result: null',
-      },
-    ],
+    file: COMMIT,
+    find: 'if (isOpen) recordDecision(step, point, command, null);\n    return { ...decision, result: null',
+    replace: 'return { ...decision, result: null',
   },
   {
     name: 'edge aborts after a timeout',
-    edits: [
-      { file: EDGE, find: 'work: resolveInDoubt(attempt, prepared)', replace: 'work: abort(id, prepared)' },
-    ],
+    file: EDGE,
+    find: 'work: resolveInDoubt(attempt, prepared)',
+    replace: 'work: abort(id, prepared)',
   },
   {
     name: 'read past an intent',
-    edits: [{ file: INTENTS, find: 'if (keys.has(key)) return true;', replace: '' }],
+    file: INTENTS,
+    find: 'if (keys.has(key)) return true;',
+    replace: '',
   },
   {
     name: 'write past an intent',
-    edits: [
-      { file: APPLY, find: 'meetsIntent(step, item.command)', replace: 'false' },
+    file: APPLY,
+    find: 'meetsIntent(step, item.command)',
+    replace: 'false',
+    also: [
       {
         file: HELD,
         find: "['put', 'delete', 'touch', 'increment', 'atomic', 'purge', 'prepare']",
@@ -74,41 +66,35 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'finish names no op',
-    edits: [{ file: PREPARE, find: 'command.committedOp === op', replace: 'command.committedOp !== null' }],
+    file: PREPARE,
+    find: 'command.committedOp === op',
+    replace: 'command.committedOp !== null',
   },
   {
     name: 'commit ignores the request id',
-    edits: [
-      {
-        file: COMMIT,
-        find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
-        replace: 'if (decided?.parts != null && first !== undefined) {',
-      },
-    ],
+    file: COMMIT,
+    find: 'if (first !== undefined && isInDedupeWindow(first, point.stamp.op, point.t)) {',
+    replace: 'if (decided?.parts != null && first !== undefined) {',
   },
   {
     name: 'failure reported without the home',
-    edits: [
-      {
-        file: EDGE,
-        find: '      // A no vote is sent to the home too',
-        replace:
-          "      if (combineVotes(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: combineVotes(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A no vote is sent to the home too",
-      },
-    ],
+    file: EDGE,
+    find: '      // A no vote is sent to the home too',
+    replace:
+      "      if (combineVotes(voted.votes).type === 'none-done') {\n        yield* abort(id, prepared);\n        return { type: 'transacted', result: combineVotes(voted.votes), isRepeat: false, bookmarks: {} };\n      }\n      // A no vote is sent to the home too",
   },
   {
     name: 'purge past an intent',
-    edits: [{ file: INTENTS, find: 'if (soft) return false;', replace: 'return false;' }],
+    file: INTENTS,
+    find: 'if (soft) return false;',
+    replace: 'return false;',
   },
   {
     name: 'expiry past an intent',
-    edits: [
-      {
-        file: REMOVAL,
-        find: 'const intent = intentOn(step, row.key);',
-        replace: 'const intent = undefined;',
-      },
+    file: REMOVAL,
+    find: 'const intent = intentOn(step, row.key);',
+    replace: 'const intent = undefined;',
+    also: [
       {
         file: MAINTENANCE,
         find: 'rows.filter(({ key }) => intentOn(step, key) === undefined)',
@@ -118,14 +104,16 @@ const BUGS: readonly Mutant[] = [
   },
   {
     name: 'keys read together are read once',
-    edits: [{ file: TOGETHER, find: "found.type !== 'read' || calls.length === 1", replace: 'true' }],
+    file: TOGETHER,
+    find: "found.type !== 'read' || calls.length === 1",
+    replace: 'true',
   },
   {
     name: 'export ends beside an open transaction',
-    edits: [
-      { file: EXPORT, find: ' && !hasChanged && !hasIntents)', replace: ' && !hasChanged)' },
-      { file: EXPORT_READ, find: "{ type: 'all' }", replace: 'undefined' },
-    ],
+    file: EXPORT,
+    find: ' && !hasChanged && !hasIntents)',
+    replace: ' && !hasChanged)',
+    also: [{ file: EXPORT_READ, find: "{ type: 'all' }", replace: 'undefined' }],
   },
 ];
 

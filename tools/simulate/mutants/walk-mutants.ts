@@ -6,28 +6,20 @@ const WALK = 'core/replication/reads/walk.ts';
 export const WALK_MUTANTS: readonly Mutant[] = [
   {
     name: 'entries on disk and in memory count twice',
-    edits: [
-      { file: WALK, find: 'stored.filter(({ key }) => !overlayRows.has(key))', replace: '[...stored]' },
-    ],
+    file: WALK,
+    find: 'stored.filter(({ key }) => !overlayRows.has(key))',
+    replace: '[...stored]',
   },
   {
     name: 'entries in memory count in each step',
-    edits: [
-      {
-        file: WALK,
-        find: 'if (upTo !== null && compareTexts(key, upTo) > 0) continue;',
-        replace: '',
-      },
-    ],
+    file: WALK,
+    find: 'if (upTo !== null && compareTexts(key, upTo) > 0) continue;',
+    replace: '',
   },
   {
     name: 'entries that were purged count',
-    edits: [
-      {
-        file: WALK,
-        find: 'isLiveOrLocked({ state, store }, row, t)',
-        replace: 'row.expireAt === null || row.expireAt > t',
-      },
-    ],
+    file: WALK,
+    find: 'isLiveOrLocked({ state, store }, row, t)',
+    replace: 'row.expireAt === null || row.expireAt > t',
   },
 ];

@@ -1,6 +1,8 @@
 // The deliberate bugs of the simulator and of the slow tests must match the present code.
+
 import { describe, expect, it } from 'vitest';
 import { MUTANTS as SIMULATOR_MUTANTS } from '../../../../tools/simulate/mutants/all.ts';
+import { editsOf } from '../../../../tools/simulate/mutants/mutant.ts';
 import { checkMutant, mutate } from '../../../../tools/simulate/mutants/plant.ts';
 import { CACHE_MUTANTS } from '../../../conformance/mutants/cache-mutants.ts';
 import { SNAPSHOT_MUTANTS } from '../../../simulation/snapshots/mutants.ts';
@@ -12,7 +14,7 @@ describe('mutants', () => {
     'change text that the code contains exactly once: $name',
     ({ mutant }) => {
       expect(() => checkMutant(mutant)).not.toThrow();
-      for (const { find, replace } of mutant.edits) expect(replace).not.toBe(find);
+      for (const { find, replace } of editsOf(mutant)) expect(replace).not.toBe(find);
     },
   );
 
