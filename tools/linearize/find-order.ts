@@ -3,6 +3,7 @@
 // Lowe ("Testing for linearizability", 2017), as in Porcupine (Go). It also skips orders that cannot succeed because of
 // operations that never returned or values that can no longer be read. We found no maintained npm package that does
 // this.
+import { countWhile } from './count-while.ts';
 import { NeededValues } from './needed-values.ts';
 import { alwaysChanges, effectOf, isBlind, type Operation, onlyObserves, type Value } from './operation.ts';
 import { type MemoryBudget, SearchMemo } from './search-memo.ts';
@@ -187,23 +188,11 @@ class Search {
   /** The last operation that was invoked before operation `first` returned. O(log n). */
   private lastReachable(first: number): number {
     const limit = this.known[first]?.returnedAt as number;
-    let [low, high] = [first, this.known.length - 1];
-    while (low < high) {
-      const middle = (low + high + 1) >> 1;
-      if ((this.known[middle] as Operation).invokedAt < limit) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return Math.max(first, countWhile(this.known, ({ invokedAt }) => invokedAt < limit) - 1);
   }
 }
 
 function groupEqual(operations: readonly Operation[]): Operation[][] {
-  const classes = new Map<string, Operation[]>();
-  for (const operation of operations) {
-    const name = JSON.stringify(Object.entries(operation.action).sort());
-    const equals = classes.get(name) ?? [];
-    classes.set(name, equals);
-    equals.push(operation);
-  }
+  const classes = Map.groupBy(operations, ({ action }) => JSON.stringify(Object.entries(action).sort()));
   return [...classes.values()];
 }

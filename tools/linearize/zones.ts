@@ -2,6 +2,7 @@
 // return of an operation that wrote or read the value until the last invocation of one. Two zones may not overlap,
 // and no change may lie inside a zone. These are the forward zones of Gibbons & Korach ("Testing shared memories",
 // 1997). They find most stale reads at once; a search would first try every order of the values that were never read.
+import { countWhile } from './count-while.ts';
 import type { Operation } from './operation.ts';
 
 /**
@@ -32,13 +33,7 @@ export function zonesContradict(values: readonly WrittenOnce[], changes: readonl
     .sort((a, b) => a.from - b.from);
   if (zones.some(({ to }, index) => to > (zones[index + 1]?.from ?? Number.POSITIVE_INFINITY))) return true;
   return changes.some(({ invokedAt, returnedAt }) => {
-    let [low, high] = [0, zones.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((zones[middle]?.from as number) < invokedAt) low = middle + 1;
-      else high = middle;
-    }
-    const zone = zones[low - 1];
+    const zone = zones[countWhile(zones, ({ from }) => from < invokedAt) - 1];
     return zone !== undefined && returnedAt !== null && returnedAt < zone.to;
   });
 }

@@ -7,9 +7,7 @@ import { mutantsReport } from './campaign/mutants-report.ts';
 import { type Replay, replaySeed } from './campaign/replay-seed.ts';
 import { seedsReport } from './campaign/seeds-report.ts';
 import { hasFailed, simulateSeeds, toJson } from './campaign/simulate-seeds.ts';
-import { FAULTS } from './engine/faults.ts';
 import { MUTANTS } from './mutants/all.ts';
-import { PHASES } from './run/phase.ts';
 import { PROFILES, type ProfileName } from './run/profiles.ts';
 
 interface Flags {
@@ -78,28 +76,21 @@ const program = new Command('simulate')
 program.action(
   async ({ profile, seeds, firstSeed, ops, seed, trace, mutants, only, json, threads }: Flags) => {
     const profiles = profile === 'all' ? PROFILES : [profile];
+    const campaign = { profiles, seeds, firstSeed, operations: ops, threads, progress };
     if (mutants) {
       if (seed !== undefined) program.error('error: --mutants and --seed exclude each other');
-      const kills = await killMutants({
-        profiles,
-        only,
-        seeds,
-        firstSeed,
-        operations: ops,
-        threads,
-        progress,
-      });
+      const kills = await killMutants({ ...campaign, only });
       process.stdout.write(json ? `${JSON.stringify({ mutants: kills })}\n` : `${mutantsReport(kills)}\n`);
       if (kills.some(({ caughtBy }) => caughtBy === null)) process.exitCode = 1;
       return;
     }
     if (seed === undefined) {
       if (trace) program.error('error: --trace needs --seed');
-      progress(announce({ profiles, seeds, operations: ops, threads }));
-      const reports = await simulateSeeds({ profiles, seeds, firstSeed, operations: ops, threads, progress });
+      progress(announce(campaign));
+      const reports = await simulateSeeds(campaign);
       process.stdout.write(
         json
-          ? `${JSON.stringify({ profiles: reports.map((report) => toJson(report, FAULTS, PHASES)) })}\n`
+          ? `${JSON.stringify({ profiles: reports.map(toJson) })}\n`
           : `${reports.map((report) => seedsReport(report, ops)).join('\n\n')}\n`,
       );
       if (reports.some(hasFailed)) process.exitCode = 1;

@@ -1,22 +1,18 @@
 // Mutation testing: runs every mutant until a check catches it. The profiles take turns, each from its first seed, up
 // to a limit.
+
 import type { Invariant } from '../engine/violation.ts';
 import { MUTANTS } from '../mutants/all.ts';
 import type { Mutant } from '../mutants/mutant.ts';
 import { checkMutant } from '../mutants/plant.ts';
 import { isSharded, type ProfileName } from '../run/profiles.ts';
+import type { SeedsOptions } from './simulate-seeds.ts';
 import { JobThread } from './worker-pool.ts';
 
-export interface MutantsOptions {
-  readonly profiles: readonly ProfileName[];
+/** `seeds` is the maximum per profile and mutant. */
+export interface MutantsOptions extends SeedsOptions {
   /** Names of the mutants to run; empty = all. */
   readonly only: readonly string[];
-  /** The maximum number of seeds per profile and mutant. */
-  readonly seeds: number;
-  readonly firstSeed: number;
-  readonly operations: number;
-  readonly threads: number;
-  progress(line: string): void;
 }
 
 export interface Kill {
@@ -44,12 +40,10 @@ export async function killMutants(options: MutantsOptions): Promise<Kill[]> {
   );
   for (const mutant of mutants) checkMutant(mutant);
   const kills: Kill[] = [];
-  let next = 0;
+  // All threads take from one iterator.
+  const pending = mutants.entries();
   const work = async (): Promise<void> => {
-    for (;;) {
-      const at = next++;
-      const mutant = mutants[at];
-      if (mutant === undefined) return;
+    for (const [at, mutant] of pending) {
       const kill = await runUntilCaught(mutant, options);
       kills[at] = kill;
       options.progress(`${mutant.name}: ${describe(kill)}`);

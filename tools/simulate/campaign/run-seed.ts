@@ -15,7 +15,7 @@ import { checkCeded, checkPurges } from '../checks/purges.ts';
 import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/read-guarantees.ts';
 import { checkReplay } from '../checks/replay.ts';
 import { RevalidatedCopies } from '../checks/revalidated-copies.ts';
-import { WalkCheck } from '../checks/walks.ts';
+import { checkSpan } from '../checks/walks.ts';
 import { WatchCheck } from '../checks/watches.ts';
 import { CacheMove } from '../clients/cache-move.ts';
 import { COUNTERS, KV_KEYS } from '../clients/keys.ts';
@@ -37,7 +37,7 @@ import { Coverage } from '../run/coverage.ts';
 import { checkLiveness } from '../run/healed-phase.ts';
 import { phaseOf } from '../run/phase.ts';
 import { drawLimits, drawReplicaCount, drawShards, isSharded, operationsOf } from '../run/profiles.ts';
-import { addRuns, type Run, type RunOptions } from '../run/run.ts';
+import { activityOf, addRuns, type Run, type RunOptions } from '../run/run.ts';
 
 const EDGES = 3;
 
@@ -226,11 +226,10 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     checkConverged(cluster, workload.bound.newest);
     const lasting = new RevalidatedCopies(seen, checker.committed, workload.limits.boundMs);
     const keys = [...KV_KEYS, ...COUNTERS];
-    const walks = new WalkCheck(history.spans, keys);
     const watches = watchers.map((one) => new WatchCheck(one, keys, checker.entries));
     const observeOp = (op: number, model: Model): void => {
       lasting.observeOp(op, model);
-      walks.observeOp(op, model);
+      for (const span of history.spans) if (span.op === op) checkSpan(span, model, keys);
       for (const watch of watches) watch.observeOp(op, model);
     };
     const end = checkReplay(seen, checker.entries, {
@@ -262,8 +261,6 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
   for (const { key, text } of history.joins) trace.mixText(`${key} ${text}`);
   const acknowledgedWrites = history.writes.filter(({ result }) => result !== null).length;
   const purgesDone = history.purges.filter(({ repliedAt }) => repliedAt !== null).length;
-  const sum = (count: (cluster: Cluster) => number): number =>
-    world.clusters.reduce((total, cluster) => total + count(cluster), 0);
   const result: Run = {
     operations: workload.operations,
     acknowledgedWrites: acknowledgedWrites + purgesDone,
@@ -272,9 +269,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     joins: history.joins.length,
     lastingReads: history.reads.filter(({ isRenewed }) => isRenewed).length,
     committedOps: harnesses.reduce((total, { checker }) => total + checker.committed.length, 0),
-    lives: sum(({ replicas }) => replicas.reduce((instances, { generation }) => instances + generation, 0)),
-    messages: sum(({ messagesSent }) => messagesSent),
-    steps: sum(({ stepsTaken }) => stepsTaken),
+    ...activityOf(world.clusters),
     simulatedMs: ranMs,
     failoverMs,
     cutOffMs,

@@ -1,8 +1,11 @@
 // Runs many seeds of the chosen profiles on several threads, and adds up what they did, covered and broke.
-import { Coverage } from '../run/coverage.ts';
+
+import { FAULTS, type FaultName } from '../engine/faults.ts';
+import { PHASES } from '../run/phase.ts';
 import type { ProfileName } from '../run/profiles.ts';
+import { addCounts } from '../run/run.ts';
 import { REQUIRED } from '../sharded/required.ts';
-import { addMet, addSums, emptySums, type FoundViolation, type SeedJob, type Sums } from './job.ts';
+import { addMet, type SeedJob, Tally } from './job.ts';
 import { runJobs } from './worker-pool.ts';
 
 export interface SeedsOptions {
@@ -14,19 +17,12 @@ export interface SeedsOptions {
   progress(line: string): void;
 }
 
-export interface ProfileReport {
+/** Its times and violations are sorted. */
+export interface ProfileReport extends Tally {
   readonly profile: ProfileName;
   readonly firstSeed: number;
-  readonly sums: Sums;
-  readonly violations: readonly FoundViolation[];
-  readonly coverage: Coverage;
-  readonly met: Readonly<Record<string, number>>;
   /** What never happened, such as a fault in some phase. Must be empty from `COVERAGE_SEEDS` seeds on. */
   readonly missing: readonly string[];
-  /** Sorted, simulated ms. */
-  readonly failoversMs: readonly number[];
-  readonly cutOffsMs: readonly number[];
-  readonly cpuMs: number;
 }
 
 /** With this many seeds, every fault must have happened in every phase. */
@@ -51,22 +47,18 @@ async function simulateProfile(
     const size = Math.min(SEEDS_PER_JOB, seeds - done);
     jobs.push({ profile, firstSeed: firstSeed + done, seeds: size, operations, stopAtFirst: false });
   }
-  const sums = emptySums();
-  const coverage = new Coverage();
-  const met: Record<string, number> = {};
-  const violations: FoundViolation[] = [];
-  const failoversMs: number[] = [];
-  const cutOffsMs: number[] = [];
-  let cpuMs = 0;
+  const tally = new Tally();
+  const { sums, coverage, met, failoversMs, cutOffsMs, violations } = tally;
   let lastProgressAt = performance.now();
   await runJobs(jobs, threads, (result) => {
-    addSums(sums, result.sums);
-    coverage.add(result.coverage);
+    sums.seeds += result.sums.seeds;
+    addCounts(sums, result.sums);
+    coverage.add(result.coverage.counts);
     addMet(met, result.met);
     violations.push(...result.violations);
     failoversMs.push(...result.failoversMs);
     cutOffsMs.push(...result.cutOffsMs);
-    cpuMs += result.cpuMs;
+    tally.cpuMs += result.cpuMs;
     for (const { seed, invariant, sentence } of result.violations) {
       progress(`${profile}: seed ${seed} breaks ${invariant}: ${sentence}`);
     }
@@ -79,18 +71,8 @@ async function simulateProfile(
   violations.sort((a, b) => a.seed - b.seed);
   failoversMs.sort((a, b) => a - b);
   cutOffsMs.sort((a, b) => a - b);
-  return {
-    profile,
-    firstSeed,
-    sums,
-    violations,
-    coverage,
-    met,
-    missing: [...coverage.missing(profile), ...(REQUIRED[profile] ?? []).filter((what) => !met[what])],
-    failoversMs,
-    cutOffsMs,
-    cpuMs,
-  };
+  const missing = [...coverage.missing(profile), ...(REQUIRED[profile] ?? []).filter((what) => !met[what])];
+  return { ...tally, profile, firstSeed, missing };
 }
 
 /** Whether an invariant broke, or a fault was missing although there were enough seeds. */
@@ -114,16 +96,10 @@ function quantiles(sorted: readonly number[]) {
 }
 
 /** For `--json`. */
-export function toJson(report: ProfileReport, faults: readonly string[], phases: readonly string[]): unknown {
+export function toJson(report: ProfileReport): unknown {
   const { profile, firstSeed, sums, violations, coverage, missing, failoversMs, cutOffsMs, cpuMs } = report;
-  const met = Object.fromEntries(
-    faults.map((fault, row) => [
-      fault,
-      Object.fromEntries(
-        phases.map((phase, column) => [phase, coverage.counts[row * phases.length + column]] as const),
-      ),
-    ]),
-  );
+  const byPhase = (fault: FaultName) =>
+    Object.fromEntries(PHASES.map((phase) => [phase, coverage.of(fault, phase)]));
   const operationsPerCpuSecond = Math.round(sums.operations / (cpuMs / 1_000));
   return {
     profile,
@@ -133,7 +109,7 @@ export function toJson(report: ProfileReport, faults: readonly string[], phases:
     failoverMs: quantiles(failoversMs),
     cutOffMs: quantiles(cutOffsMs),
     violations: violations.map(({ seed, invariant, sentence }) => ({ seed, invariant, sentence })),
-    coverage: met,
+    coverage: Object.fromEntries(FAULTS.map((fault) => [fault, byPhase(fault)])),
     met: report.met,
     missing,
   };

@@ -1,7 +1,9 @@
 // Checks the guarantees of each consistency level. I7: a session reads its own writes, and its reads are monotonic. I8:
 // a bounded read is not older than its staleness bound. I9, I10 for visitors: what an acknowledged purge has removed
 // does not come back.
+
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
+import { countWhile } from '../../linearize/count-while.ts';
 import type { ObservedHistory, ObservedJoin } from '../clients/history.ts';
 import { type Origin, versionOf } from '../clients/origin.ts';
 import { START_AT } from '../engine/instance.ts';
@@ -69,10 +71,7 @@ export function checkBounds(
   boundMs: number,
 ): void {
   const committedAt = committed.map(({ at }) => at);
-  const limits = limitsByOp(
-    committed.map(({ entry }) => entry),
-    boundMs,
-  );
+  const limits = limitsByOp(committed, boundMs);
   for (const { level, key, bookmark, invokedMs, isCopy, isRenewed, boundMs: reportedMs } of reads) {
     const limitMs = limits[bookmark.op] ?? boundMs;
     must(
@@ -85,7 +84,7 @@ export function checkBounds(
     // `RevalidatedCopies` checks those.
     if ((level !== 'bounded' && level !== 'session') || isRenewed) continue;
     const staleForMs = staleForMsOf(limitMs);
-    const committedBefore = countBefore(committedAt, invokedMs - staleForMs);
+    const committedBefore = countWhile(committedAt, (at) => at < invokedMs - staleForMs);
     must(bookmark.op >= committedBefore, 'I8', () => {
       const age = invokedMs - (committedAt[bookmark.op] ?? invokedMs);
       return `a ${level} read of ${key}${isCopy ? ' from a copy' : ''} at op ${bookmark.op} was ${age.toFixed(0)} ms behind, ${staleForMs.toFixed(0)} ms are allowed`;
@@ -99,25 +98,14 @@ export function staleForMsOf(limitMs: number): number {
 }
 
 /** The limit after each op, from the newest configuration. Index 0: that of new groups. */
-export function limitsByOp(entries: readonly LogEntry[], boundMs: number): number[] {
+export function limitsByOp(committed: readonly { readonly entry: LogEntry }[], boundMs: number): number[] {
   let newest = { boundMs, since: 0 };
   const limits = [boundMs];
-  for (const { items } of entries) {
-    for (const { command } of items) {
+  for (const { entry } of committed) {
+    for (const { command } of entry.items) {
       if (command.type === 'bound' && command.since > newest.since) newest = command;
     }
     limits.push(newest.boundMs);
   }
   return limits;
-}
-
-/** How many of the ascending instants lie before `at`. O(log n). */
-export function countBefore(instants: readonly number[], at: number): number {
-  let [low, high] = [0, instants.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((instants[middle] as number) < at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

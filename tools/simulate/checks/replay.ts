@@ -38,11 +38,8 @@ export function checkReplay(
   const applied = new Map<string, AppliedCommand>();
   const observedResults = new Map(history.writes.map((write) => [write.reqId, write.result]));
   const model = new Model(groupId);
-  const readsByOp = new Map<number, ObservedRead[]>();
+  const readsByOp = Map.groupBy(history.reads, ({ bookmark }) => bookmark.op);
   for (const read of history.reads) {
-    const atOp = readsByOp.get(read.bookmark.op);
-    if (atOp === undefined) readsByOp.set(read.bookmark.op, [read]);
-    else atOp.push(read);
     must(
       read.bookmark.op <= committed.length,
       'I2',

@@ -1,11 +1,13 @@
 // Checks invariant I8 for cached copies that an edge uses beyond their own staleness bound, because a later reply
 // reported that nothing has changed. How the edge knows does not matter here. The copy must match the state after some
 // op that is no older than the log position where it was read, and that a bounded read could still have returned.
+
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
+import { countWhile } from '../../linearize/count-while.ts';
 import type { ObservedHistory, ObservedRead } from '../clients/history.ts';
 import { must } from '../engine/violation.ts';
 import type { Model } from './model.ts';
-import { countBefore, limitsByOp, staleForMsOf } from './read-guarantees.ts';
+import { limitsByOp, staleForMsOf } from './read-guarantees.ts';
 import { showsState } from './replay.ts';
 
 export class RevalidatedCopies {
@@ -21,10 +23,7 @@ export class RevalidatedCopies {
     boundMs: number,
   ) {
     this.committedAt = committed.map(({ at }) => at);
-    this.limits = limitsByOp(
-      committed.map(({ entry }) => entry),
-      boundMs,
-    );
+    this.limits = limitsByOp(committed, boundMs);
     this.open = reads.filter(({ isRenewed }) => isRenewed);
   }
 
@@ -34,7 +33,7 @@ export class RevalidatedCopies {
     const staleForMs = staleForMsOf(this.limits[op] ?? 0);
     const isRight = (read: ObservedRead): boolean =>
       op >= read.bookmark.op &&
-      op >= countBefore(this.committedAt, read.invokedMs - staleForMs) &&
+      op >= countWhile(this.committedAt, (at) => at < read.invokedMs - staleForMs) &&
       showsState(read, model);
     this.open = this.open.filter((read) => !isRight(read));
   }

@@ -55,8 +55,6 @@ interface CoordinatorInstance {
 }
 
 export class Coordinator {
-  /** Number of crashes so far. */
-  crashes = 0;
   private readonly world: World;
   /** Its node id in the networks of the groups, counted from the first edge. */
   private readonly nodeId: number;
@@ -186,18 +184,16 @@ export class Coordinator {
       for (const notify of waiting) notify();
     };
     const { chance, faults, map } = this.world;
-    const deadlineMs = ROUND_MS;
     // The Directory is called first, and may not reply.
     this.later(instance, chance.between(2, 50), () => {
       if (chance.hits(faults.drop)) end();
-      else this.sendToGroups(instance, purgeId, deadlineMs, map, end);
+      else this.sendToGroups(instance, purgeId, map, end);
     });
   }
 
   private sendToGroups(
     instance: CoordinatorInstance,
     purgeId: string,
-    deadlineMs: number,
     map: World['map'],
     end: () => void,
   ): void {
@@ -220,7 +216,7 @@ export class Coordinator {
       for (const { group, commands } of round.open) {
         const { shard } = group;
         const requests = commands.map((named) => ({ type: 'command', ...named }) as const);
-        const options = { deadlineMs, tryMs: TRY_MS, anyReplica: false };
+        const options = { deadlineMs: ROUND_MS, tryMs: TRY_MS, anyReplica: false };
         after(() =>
           instance.links[this.world.clusterOf(group.groupId).shard]?.call(requests, options, (outcome) =>
             this.transact(instance, (then) => {
@@ -330,7 +326,6 @@ export class Coordinator {
     const { instance } = this;
     this.instance = null;
     if (instance === null) return;
-    this.crashes += 1;
     this.onCrash();
     this.world.print(() => '!  the coordinator is gone');
     this.downUntil = scheduler.now + (chance.hits(0.5) ? 0 : chance.heavyTailed(50, 5_000));

@@ -127,12 +127,9 @@ export class Session {
       if (outcome.type === 'failed' && edge.reroute(route, outcome, map, again)) return;
       const reply = outcome.type === 'replied' && outcome.reply.type === 'rows' ? outcome.reply : null;
       if (outcome.type === 'replied' && reply !== null) {
-        const { rows, bookmark, boundMs, t } = reply;
         const groupId = this.groupOf(invocation.shard);
         edge.copies.recordReply(groupId, key, reply, sentAt, edge.now, copies && allowsCopies(level));
-        const repliedAt = this.history.next();
-        const how = { isCopy: false, isRenewed: false, variant: null };
-        this.recordRead({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
+        this.recordReply(invocation, reply, this.history.next());
       }
       done(reply);
     });
@@ -148,17 +145,7 @@ export class Session {
       const repliedAt = history.next();
       const seen = replies.flatMap((reply, index) => {
         if (reply.type !== 'rows') return [];
-        const { rows, bookmark, boundMs, t } = reply;
-        const how = { isCopy: false, isRenewed: false, variant: null };
-        this.recordRead({
-          ...(invocations[index] as ReadInvocation),
-          rows,
-          bookmark,
-          boundMs,
-          t,
-          repliedAt,
-          ...how,
-        });
+        this.recordReply(invocations[index] as ReadInvocation, reply, repliedAt);
         return [reply];
       });
       if (outcome.type === 'replied' && !outcome.isRelayed && seen.length === keys.length) {
@@ -210,6 +197,12 @@ export class Session {
 
   private get bookmark(): Record<string, Viewstamp> {
     return Object.fromEntries([...this.bookmarks].map(([shard, seen]) => [this.groupOf(shard), seen]));
+  }
+
+  private recordReply(invocation: ReadInvocation, reply: Rows, repliedAt: number): void {
+    const { rows, bookmark, boundMs, t } = reply;
+    const how = { isCopy: false, isRenewed: false, variant: null };
+    this.recordRead({ ...invocation, rows, bookmark, boundMs, t, repliedAt, ...how });
   }
 
   private recordRead(read: ObservedRead): void {

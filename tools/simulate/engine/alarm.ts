@@ -9,10 +9,10 @@ export class Alarm {
   /** By the object's clock, epoch ms; null if none is set. */
   atMs: number | null = null;
   private readonly cluster: ClusterView;
-  private readonly replica: () => SimulatedReplica;
+  private readonly replica: SimulatedReplica;
   private scheduled: Scheduled | null = null;
 
-  constructor(cluster: ClusterView, replica: () => SimulatedReplica) {
+  constructor(cluster: ClusterView, replica: SimulatedReplica) {
     this.cluster = cluster;
     this.replica = replica;
   }
@@ -22,10 +22,9 @@ export class Alarm {
     if (this.scheduled !== null) this.scheduled.run = null;
     this.scheduled = null;
     if (atMs === null) return;
-    const { cluster } = this;
+    const { cluster, replica } = this;
     const { scheduler, chance, faults } = cluster;
     // The platform's clock decides when it is due, not the object's: the object may have been replaced by then.
-    const replica = this.replica();
     let delay =
       replica.instance?.untilClock(atMs, scheduler.now) ??
       Math.max(0, atMs - cluster.aheadMs - scheduler.now);
@@ -38,9 +37,8 @@ export class Alarm {
   }
 
   private fire(attempt: number): void {
-    const { cluster } = this;
+    const { cluster, replica } = this;
     const { chance, faults, scheduler } = cluster;
-    const replica = this.replica();
     const again = (): void => {
       this.scheduled = scheduler.after(RETRY_MS * 2 ** Math.min(attempt, 5), () => this.fire(attempt + 1));
     };

@@ -17,7 +17,7 @@ import { type FaultName, type Faults, NO_FAULTS } from './faults.ts';
 import { Instance, type PeerCall, START_AT } from './instance.ts';
 import { MemoryStore } from './memory-store.ts';
 import { EDGES_FROM, Network } from './network.ts';
-import type { CallResult, Observer, SimulatedReplica } from './replica.ts';
+import { type CallResult, type Observer, SimulatedReplica } from './replica.ts';
 import { Scheduler } from './scheduler.ts';
 import { fenceStorage, markRollbackKnown } from './storage-loss.ts';
 import { Trace } from './trace.ts';
@@ -388,23 +388,7 @@ export class Cluster {
   private createReplica(id: number, replicaCount: number): SimulatedReplica {
     const { groupId, shard } = this;
     const identity = { groupId, shard, memberId: id, memberCount: replicaCount, incarnation: 1, epoch: 1 };
-    const replica: SimulatedReplica = {
-      id,
-      disk: new Disk(new MemoryStore(identity), this.scheduler),
-      alarm: new Alarm(this, () => replica),
-      instance: null,
-      zombie: null,
-      zombieCallers: 0,
-      downUntil: 0,
-      asleep: new Set(),
-      overloadedUntil: 0,
-      generation: 0,
-      bootedAt: [],
-      lostDisks: [],
-      isRolledBack: false,
-      knowsRollback: false,
-      awaitedPeers: new Map(),
-    };
-    return replica;
+    const disk = new Disk(new MemoryStore(identity), this.scheduler);
+    return new SimulatedReplica(id, disk, (replica) => new Alarm(this, replica));
   }
 }

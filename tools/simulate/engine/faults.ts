@@ -37,104 +37,68 @@ export type FaultName = (typeof FAULTS)[number];
 /** How often an episode begins, on average; null = never. */
 type EveryMs = number | null;
 
-export interface Faults {
+export const NO_FAULTS = {
   /** Probabilities for each message. */
-  readonly drop: number;
-  readonly errorAfterExecution: number;
-  readonly duplicate: number;
+  drop: 0,
+  errorAfterExecution: 0,
+  duplicate: 0,
   /** One kind of message gets lost much more often than the others. */
-  readonly dropMore: { readonly type: MessageBody['type']; readonly probability: number } | null;
+  dropMore: null as { readonly type: MessageBody['type']; readonly probability: number } | null,
   /** The share of lost messages whose sender gets no error. */
-  readonly silent: number;
+  silent: 0,
   /** A message may take seconds, and many others overtake it. */
-  readonly slow: number;
+  slow: 0,
   /** Messages of one link may overtake each other by milliseconds. */
-  readonly reorder: boolean;
+  reorder: false,
   /** Probabilities for each step that the object ends before, or after, its writes are durable. */
-  readonly crashBeforeDurable: number;
-  readonly crashAfterDurable: number;
+  crashBeforeDurable: 0,
+  crashAfterDurable: 0,
   /** The same, after a step that gives the object's storage up. */
-  readonly crashGivingUp: number;
+  crashGivingUp: 0,
   /** The share of crashes that keep the replica down for many seconds. */
-  readonly longOutage: number;
+  longOutage: 0,
   /** How often a new primary is cut off or reset soon after. */
-  readonly primaryHunt: number;
-  readonly partition: EveryMs;
-  readonly oneWayPartition: EveryMs;
-  readonly edgePartition: EveryMs;
-  readonly zombieTwin: EveryMs;
-  readonly eviction: EveryMs;
-  readonly resetAll: EveryMs;
-  readonly overload: EveryMs;
-  readonly storageLoss: EveryMs;
-  readonly rollback: EveryMs;
+  primaryHunt: 0,
+  partition: null as EveryMs,
+  oneWayPartition: null as EveryMs,
+  edgePartition: null as EveryMs,
+  zombieTwin: null as EveryMs,
+  eviction: null as EveryMs,
+  resetAll: null as EveryMs,
+  overload: null as EveryMs,
+  storageLoss: null as EveryMs,
+  rollback: null as EveryMs,
   /** How often a replica loses its storage soon after it promised a view. */
-  readonly promiseLoss: number;
+  promiseLoss: 0,
   /**
    * How often a replica that takes over a log is cut off: first from all, until its source may have moved on, then only
    * from the others.
    */
-  readonly pullHunt: number;
+  pullHunt: 0,
   /** The share of messages about leaving a view that arrive late. */
-  readonly lateLeaving: number;
-  readonly staleEdge: EveryMs;
-  readonly coordinatorCrash: EveryMs;
+  lateLeaving: 0,
+  staleEdge: null as EveryMs,
+  coordinatorCrash: null as EveryMs,
   /**
    * For waiting strict purges: how often the coordinator ends meanwhile, and starts again at once with a clock that
    * is ahead.
    */
-  readonly coordinatorAhead: number;
+  coordinatorAhead: 0,
   /** Mean time until a write is durable, ms, sometimes much longer; 0 = at once. */
-  readonly diskMs: number;
+  diskMs: 0,
   /**
    * Clocks of objects differ by up to this much, newly drawn for each instance, and their rates by up to this share.
    */
-  readonly clockSkewMs: number;
-  readonly clockDrift: number;
-  /** The share of instances whose clock is off by up to an hour. */
-  readonly clockJump: number;
-  /** Probabilities for each alarm. */
-  readonly alarmLate: number;
-  readonly alarmTwice: number;
-  readonly alarmLost: number;
-}
-
-export const NO_FAULTS: Faults = {
-  drop: 0,
-  errorAfterExecution: 0,
-  duplicate: 0,
-  dropMore: null,
-  silent: 0,
-  slow: 0,
-  reorder: false,
-  crashBeforeDurable: 0,
-  crashAfterDurable: 0,
-  crashGivingUp: 0,
-  longOutage: 0,
-  primaryHunt: 0,
-  partition: null,
-  oneWayPartition: null,
-  edgePartition: null,
-  zombieTwin: null,
-  eviction: null,
-  resetAll: null,
-  overload: null,
-  storageLoss: null,
-  rollback: null,
-  promiseLoss: 0,
-  pullHunt: 0,
-  lateLeaving: 0,
-  staleEdge: null,
-  coordinatorCrash: null,
-  coordinatorAhead: 0,
-  diskMs: 0,
   clockSkewMs: 0,
   clockDrift: 0,
+  /** The share of instances whose clock is off by up to an hour. */
   clockJump: 0,
+  /** Probabilities for each alarm. */
   alarmLate: 0,
   alarmTwice: 0,
   alarmLost: 0,
 };
+export type Faults = Readonly<typeof NO_FAULTS>;
 
 /** Losing these messages leaves replicas with different knowledge. */
 const DROPPED: readonly MessageBody['type'][] = [

@@ -12,7 +12,7 @@ import {
   newestStamp,
   stampExpiresAt,
 } from '../../../core/replication/state/purge-scope.ts';
-import { entryBytes } from '../../../core/replication/state/sizes.ts';
+import { bodyBytes, entryBytes } from '../../../core/replication/state/sizes.ts';
 import type {
   AppliedHead,
   DedupeRow,
@@ -32,10 +32,8 @@ import type {
   Write,
 } from '../../../core/replication/state/store.ts';
 import { compareViewstamps, isNewer, type Viewstamp } from '../../../core/replication/state/viewstamp.ts';
-import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { isEntryUnder, isKvEntryKey, nameOf } from '../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../core/sharding/text-order.ts';
-import { entriesByKey, entriesByName, kvRowsAfter } from './memory-entries.ts';
-import { evictableEntries, expiredEntries, expiredResponses, nextExpiryOf } from './memory-expiry.ts';
 import {
   appliedOf,
   clearRange,
@@ -49,6 +47,11 @@ import {
 import { checkRowBytes, columnsOf } from './row-limit.ts';
 
 const NO_RECORDS: ReadonlyMap<string, object> = new Map();
+
+const isExpired = ({ expireAt }: RowHead, t: number): boolean => expireAt !== null && expireAt <= t;
+
+const copyOf = <T>(maps: Map<string, Map<string, T>>) =>
+  new Map([...maps].map(([key, inner]) => [key, new Map(inner)]));
 
 export class MemoryStore implements ReplicaStore {
   readonly identity: Identity;
@@ -217,7 +220,10 @@ export class MemoryStore implements ReplicaStore {
   }
 
   expired(t: number, limit: number): RowHead[] {
-    return expiredEntries(this.everyRow(), t, limit);
+    return this.everyRow()
+      .filter((row) => isKvEntryKey(row.key) && isExpired(row, t))
+      .sort((a, b) => (a.expireAt ?? 0) - (b.expireAt ?? 0))
+      .slice(0, limit);
   }
 
   expiredAfter(after: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
@@ -234,11 +240,13 @@ export class MemoryStore implements ReplicaStore {
   }
 
   nextExpiry(afterT: number): number | null {
-    return nextExpiryOf(this.everyRow(), afterT);
+    return this.expired(Infinity, Infinity).find((row) => !isExpired(row, afterT))?.expireAt ?? null;
   }
 
   expiredResponses(t: number, _scanned: number, limit: number): RowHead[] {
-    return expiredResponses(this.everyRow(), t, limit);
+    return this.everyRow()
+      .filter((row) => !isKvEntryKey(row.key) && isExpired(row, t))
+      .slice(0, limit);
   }
 
   rowsAfter(cursor: string | null, limit: number): { rows: RowHead[]; cursor: string | null } {
@@ -275,47 +283,51 @@ export class MemoryStore implements ReplicaStore {
 
   /** An independent copy. Rows and entries are shared, since they never change. O(rows + entries). */
   clone(identity: Identity = this.identity): MemoryStore {
-    const copy = new MemoryStore(identity);
-    copy.view = this.view;
-    copy.appliedHead = this.appliedHead;
-    copy.before = this.before;
-    copy.floor = this.floor;
-    copy.isInstalling = this.isInstalling;
-    copy.fencedIncarnation = this.fencedIncarnation;
-    copy.aheadMs = this.aheadMs;
-    copy.maintenanceRecord = this.maintenanceRecord;
+    const copy: MemoryStore = Object.assign(new MemoryStore(identity), this, { identity });
     copy.log = this.log.slice();
-    copy.logBytes = this.logBytes;
-    for (const [key, variants] of this.rowsByKey) copy.rowsByKey.set(key, new Map(variants));
+    copy.truncated = [];
+    copy.rowsByKey = copyOf(this.rowsByKey);
     copy.tombstones = new Map(this.tombstones);
     copy.dedupeRows = new Map(this.dedupeRows);
     copy.chunks = new Map(this.chunks);
     copy.invalidations = new Map(this.invalidations);
-    for (const [kind, records] of this.recordsByKind) copy.recordsByKind.set(kind, new Map(records));
+    copy.recordsByKind = copyOf(this.recordsByKind);
     return copy;
   }
 
   evictableEntries(limit: number): RowHead[] {
-    return evictableEntries(this.everyRow(), limit);
+    return this.expired(Infinity, Infinity)
+      .filter(({ isHeld }) => !isHeld)
+      .slice(0, limit);
   }
 
   entriesAfter(namespace: string, prefix: string, after: string | null, limit: number): KvRowHead[] {
-    return entriesByName(this.everyRow(), namespace, prefix, after).slice(0, limit);
+    return this.everyRow()
+      .filter(({ key }) => isEntryUnder(key, namespace, prefix))
+      .filter(({ key }) => after === null || compareTexts(nameOf(key), after) > 0)
+      .sort((a, b) => compareTexts(nameOf(a.key), nameOf(b.key)))
+      .slice(0, limit)
+      .map((row) => ({ ...row, meta: row.value.meta, bodyBytes: bodyBytes(row.value.body) }));
   }
 
-  entriesFrom(from: string, limit: number): RowHead[] {
-    return [...this.everyRow()]
+  entriesFrom(from: string, limit: number): Row[] {
+    return this.everyRow()
       .filter(({ key }) => isKvEntryKey(key) && compareTexts(key, from) >= 0)
       .sort((a, b) => compareTexts(a.key, b.key))
       .slice(0, limit);
   }
 
-  entriesByKey(walk: EntryWalk): WalkedRow[] {
-    return entriesByKey(this.everyRow(), walk);
+  entriesByKey({ namespace, prefix, after, limit }: EntryWalk): WalkedRow[] {
+    return this.kvRowsAfter(after ?? '', Infinity)
+      .filter(({ key }) => isEntryUnder(key, namespace, prefix))
+      .slice(0, limit)
+      .map((row) => ({ ...row, bodyBytes: bodyBytes(row.value.body) }));
   }
 
   kvRowsAfter(after: string, limit: number): Row[] {
-    return kvRowsAfter(this.everyRow(), after).slice(0, limit);
+    return this.entriesFrom(after, Infinity)
+      .filter(({ key }) => key !== after)
+      .slice(0, limit);
   }
 
   /** All writes of one `persist`, in order. */

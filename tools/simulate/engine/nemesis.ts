@@ -13,6 +13,21 @@ const ZOMBIE_MAX_MS = 30_000;
 /** The number of such episodes is limited, so that the group makes progress. */
 const APART_MAX_MS = 8_000;
 
+type Link = readonly [from: number, to: number];
+
+/** The links between a node and these replicas, by default in both directions. */
+function linksOf(
+  node: number,
+  replicas: readonly SimulatedReplica[],
+  isOutbound = true,
+  isInbound = true,
+): Link[] {
+  return replicas.flatMap(({ id }): Link[] => [
+    ...(isOutbound ? [[node, id] as const] : []),
+    ...(isInbound ? [[id, node] as const] : []),
+  ]);
+}
+
 export class Nemesis {
   private readonly cluster: Cluster;
   private readonly edges: number;
@@ -126,23 +141,15 @@ export class Nemesis {
     this.pulled.set(replica, state.view);
     if (this.hunts.has(source) || !chance.hits(faults.pullHunt)) return;
     this.cluster.happened('partition', replica);
-    const linksTo = (ids: readonly number[]): (readonly [number, number])[] =>
-      ids.flatMap((id) => [[replica.id, id] as const, [id, replica.id] as const]);
-    const toSource = linksTo([source.id]);
-    const toOthers = linksTo(
-      replicas.map(({ id }) => id).filter((id) => id !== source.id && id !== replica.id),
-    );
-    for (const [from, to] of [...toSource, ...toOthers]) network.cut(from, to);
-    const mend = (links: readonly (readonly [number, number])[]): void => {
-      if (!this.isOver) for (const [from, to] of links) network.mend(from, to);
-    };
+    const others = replicas.filter((other) => other !== source && other !== replica);
+    for (const [from, to] of linksOf(replica.id, [source, ...others])) network.cut(from, to);
     const reconnect = (): void => {
       if (this.isOver) return;
-      mend(toSource);
+      this.mend(linksOf(replica.id, [source]));
       network.passPullsOnly(replica.id, source.id, true);
       scheduler.after(chance.heavyTailed(400, 3_000, 0.5), () => {
         network.passPullsOnly(replica.id, source.id, false);
-        mend(toOthers);
+        this.mend(linksOf(replica.id, others));
       });
     };
     this.hunts.set(source, { view: state.view, reconnect });
@@ -165,14 +172,7 @@ export class Nemesis {
     const others = replicas.filter((other) => other !== replica && chance.hits(0.75));
     const [here, there] = [drawn < 0.7, drawn > 0.45];
     this.cluster.happened(here && there ? 'partition' : 'one-way-partition', replica);
-    this.cut(
-      others.flatMap(({ id }) => {
-        const links: (readonly [number, number])[] = [];
-        if (here) links.push([replica.id, id]);
-        if (there) links.push([id, replica.id]);
-        return links;
-      }),
-    );
+    this.cut(linksOf(replica.id, others, here, there));
   }
 
   /** From now on nothing new goes wrong. Clocks keep their skew and drift, since those faults do not end. */
@@ -199,13 +199,14 @@ export class Nemesis {
   }
 
   /** Cuts these links for a while. */
-  private cut(links: readonly (readonly [from: number, to: number])[]): void {
+  private cut(links: readonly Link[]): void {
     const { network, scheduler, chance } = this.cluster;
     for (const [from, to] of links) network.cut(from, to);
-    scheduler.after(chance.heavyTailed(400, 15_000, 0.6), () => {
-      if (this.isOver) return;
-      for (const [from, to] of links) network.mend(from, to);
-    });
+    scheduler.after(chance.heavyTailed(400, 15_000, 0.6), () => this.mend(links));
+  }
+
+  private mend(links: readonly Link[]): void {
+    if (!this.isOver) for (const [from, to] of links) this.cluster.network.mend(from, to);
   }
 
   /** Isolates a replica. One of the others reconnects first, but never the one that has lost its storage. */
@@ -213,13 +214,9 @@ export class Nemesis {
     const { network, chance, scheduler, replicas } = this.cluster;
     this.cluster.happened('partition', replica);
     const others = replicas.filter((other) => other !== replica);
-    const linksTo = (list: readonly SimulatedReplica[]): (readonly [number, number])[] =>
-      list.flatMap(({ id }) => [[replica.id, id] as const, [id, replica.id] as const]);
-    const mend = (list: readonly SimulatedReplica[]): void => {
-      if (!this.isOver) for (const [from, to] of linksTo(list)) network.mend(from, to);
-    };
+    const mend = (list: readonly SimulatedReplica[]): void => this.mend(linksOf(replica.id, list));
     const first = chance.pick(others.filter((other) => other !== lost));
-    for (const [from, to] of linksTo(others)) network.cut(from, to);
+    for (const [from, to] of linksOf(replica.id, others)) network.cut(from, to);
     scheduler.after(chance.heavyTailed(800, 8_000, 0.7), () => {
       mend([first]);
       scheduler.after(chance.between(300, 3_000), () => mend(others.filter((other) => other !== first)));
@@ -252,11 +249,7 @@ export class Nemesis {
     const others = replicas.filter((other) => other !== replica && chance.hits(0.8));
     if (others.length === 0) return;
     this.cluster.happened('one-way-partition', replica);
-    this.cut(
-      others.map((other) =>
-        cutsInbound ? ([other.id, replica.id] as const) : ([replica.id, other.id] as const),
-      ),
-    );
+    this.cut(linksOf(replica.id, others, !cutsInbound, cutsInbound));
   }
 
   private edgeCut(): void {
@@ -265,14 +258,7 @@ export class Nemesis {
     const cutOff = replicas.filter(() => chance.hits(0.6));
     for (const replica of cutOff) this.cluster.happened('edge-partition', replica);
     const direction = chance.below(3);
-    this.cut(
-      cutOff.flatMap(({ id }) => {
-        const links: (readonly [number, number])[] = [];
-        if (direction !== 1) links.push([edge, id]);
-        if (direction !== 2) links.push([id, edge]);
-        return links;
-      }),
-    );
+    this.cut(linksOf(edge, cutOff, direction !== 1, direction !== 2));
   }
 
   /** The replica that leads the newest view, or is about to. */

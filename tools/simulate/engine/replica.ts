@@ -14,32 +14,38 @@ import type { Network } from './network.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Trace } from './trace.ts';
 
-export interface SimulatedReplica {
+export class SimulatedReplica {
   readonly id: number;
   readonly disk: Disk;
   readonly alarm: { readonly atMs: number | null; set(atMs: number | null): void };
   /** null: not in memory. The next event creates it. */
-  instance: Instance | null;
+  instance: Instance | null = null;
   /** The object before, while it still runs, and a bit for each caller that still reaches it. */
-  zombie: Instance | null;
-  zombieCallers: number;
+  zombie: Instance | null = null;
+  zombieCallers = 0;
   /** Nothing reaches the replica before this time. */
-  downUntil: number;
+  downUntil = 0;
   /** Watchers that stay connected while no object is in memory. */
-  readonly asleep: Set<Connection>;
+  readonly asleep = new Set<Connection>();
   /** Calls fail at once before this time, without being carried out. */
-  overloadedUntil: number;
-  generation: number;
+  overloadedUntil = 0;
+  generation = 0;
   /** When each instance started, each with its own clock; true time. */
-  readonly bootedAt: number[];
+  readonly bootedAt: number[] = [];
   /** Disks lost since the replica last voted. What they held counts as held until it votes again. */
-  lostDisks: MemoryStore[];
+  lostDisks: MemoryStore[] = [];
   /** Its disk was rolled back without notice, and its incarnation has not changed yet. */
-  isRolledBack: boolean;
+  isRolledBack = false;
   /** One of its objects knows that, and has durably written it. */
-  knowsRollback: boolean;
+  knowsRollback = false;
   /** By replica: the peer instances whose replies must arrive before anything else reaches this replica. */
-  readonly awaitedPeers: Map<number, Instance>;
+  readonly awaitedPeers = new Map<number, Instance>();
+
+  constructor(id: number, disk: Disk, alarmOf: (replica: SimulatedReplica) => SimulatedReplica['alarm']) {
+    this.id = id;
+    this.disk = disk;
+    this.alarm = alarmOf(this);
+  }
 }
 
 /** The result of a client's call to a replica. */

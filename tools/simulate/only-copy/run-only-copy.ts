@@ -1,6 +1,7 @@
 // The profile `only-copy`: cached responses in a group of one replica, whose storage is sometimes lost or rolled back,
 // while visitors read and publishers purge. What a confirmed purge removed must not be shown once the edge can know of
 // the purge.
+
 import { seededRandom } from '../../../core/random.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { URLS } from '../clients/keys.ts';
@@ -13,6 +14,7 @@ import { Trace } from '../engine/trace.ts';
 import { must } from '../engine/violation.ts';
 import { Coverage } from '../run/coverage.ts';
 import type { Run, RunOptions } from '../run/run.ts';
+import { activityOf, EMPTY_RUN } from '../run/run.ts';
 import { OnlyDirectory, type OnlyGroup, PROPAGATION_MS_MAX } from './directory.ts';
 import { OnlyReplica } from './only-replica.ts';
 import { OnlyPurges } from './purges.ts';
@@ -194,22 +196,16 @@ export function runOnlyCopy(seed: number, { operations, print }: RunOptions): Ru
   scheduler.run(() => unserved === 0, scheduler.now + SERVES_WITHIN_MS);
   must(unserved === 0, 'liveness', () => `${unserved} edges are not served once all has healed`);
 
-  const sum = (count: (replica: OnlyReplica) => number): number =>
-    replicas.reduce((total, replica) => total + count(replica), 0);
+  const clusters = replicas.map(({ cluster }) => cluster);
   return {
+    ...EMPTY_RUN,
+    ...activityOf(clusters),
     operations: run.operations,
     acknowledgedWrites: run.fills + run.purges,
     openWrites: run.fillsBegun - run.fills + run.purgesBegun - run.purges,
     reads: run.reads,
-    joins: 0,
-    lastingReads: 0,
-    committedOps: sum(({ cluster }) => cluster.replica(0).disk.durable.head().lastLogged.op),
-    lives: sum(({ cluster }) => cluster.replica(0).generation),
-    messages: 0,
-    steps: sum(({ cluster }) => cluster.stepsTaken),
+    committedOps: clusters.reduce((sum, one) => sum + one.replica(0).disk.durable.lastOp, 0),
     simulatedMs: scheduler.now - START_AT,
-    failoverMs: null,
-    cutOffMs: null,
     coverage: run.coverage.counts,
     traceHash: trace.hash,
   };

@@ -1,4 +1,5 @@
 // The profile `overload`: spikes, stalls, outages and cancelled requests in random order, each checked against I23.
+
 import { SILENCE_MAX_MS, WAIT_MAX_MS } from '../../../core/overload/call-gate.ts';
 import { seededRandom } from '../../../core/random.ts';
 import { Chance } from '../engine/chance.ts';
@@ -6,6 +7,7 @@ import { Scheduler } from '../engine/scheduler.ts';
 import { Trace } from '../engine/trace.ts';
 import { must } from '../engine/violation.ts';
 import type { Run, RunOptions } from '../run/run.ts';
+import { EMPTY_RUN } from '../run/run.ts';
 import { GatedEdge, LIMITS, type LookupOutcome, REPLICAS } from './gated-edge.ts';
 import { QueueingShard } from './queueing-shard.ts';
 
@@ -112,20 +114,13 @@ export function runOverload(seed: number, { operations, print }: RunOptions): Ru
     run.recover();
   }
   return {
+    ...EMPTY_RUN,
     operations: run.lookups,
-    acknowledgedWrites: 0,
-    openWrites: 0,
     reads: run.lookups,
-    joins: 0,
-    lastingReads: 0,
-    committedOps: 0,
     lives: 1,
     messages: run.edge.calls,
     steps: run.scheduler.events,
     simulatedMs: run.scheduler.now,
-    failoverMs: null,
-    cutOffMs: null,
-    coverage: [],
     traceHash: trace.hash,
   };
 }

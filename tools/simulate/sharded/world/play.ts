@@ -1,5 +1,6 @@
 // One run of a sharded world. Clients work and the operator changes the shards, under faults. Then everything heals,
 // and what the clients observed is checked.
+
 import { seededRandom } from '../../../../core/random.ts';
 import { Chance } from '../../engine/chance.ts';
 import { START_AT } from '../../engine/instance.ts';
@@ -7,6 +8,7 @@ import { Scheduler } from '../../engine/scheduler.ts';
 import { Trace } from '../../engine/trace.ts';
 import { must } from '../../engine/violation.ts';
 import type { Run, RunOptions } from '../../run/run.ts';
+import { activityOf, EMPTY_RUN } from '../../run/run.ts';
 import { checkFences } from '../checks/fences.ts';
 import { isWrite } from '../checks/history.ts';
 import { checkSerializable } from '../checks/serializable.ts';
@@ -227,26 +229,16 @@ class ShardedRun {
     }
     for (const { until, steps } of history) platform.trace.mixText(`${until} ${steps.length}`);
     const writes = history.filter(({ steps }) => steps.some(isWrite));
-    const sum = (count: (group: (typeof groups)[number]) => number): number =>
-      groups.reduce((total, group) => total + count(group), 0);
     const openWrites = writes.filter(({ until }) => until === null).length;
     return {
+      ...EMPTY_RUN,
+      ...activityOf(groups.map(({ cluster }) => cluster)),
       operations: this.#operations,
       acknowledgedWrites: writes.length - openWrites,
       openWrites,
       reads: history.filter(({ steps }) => steps[0]?.type === 'get').length,
-      joins: 0,
-      lastingReads: 0,
-      committedOps: sum(({ checker }) => checker.committed.length),
-      lives: sum(({ cluster }) =>
-        cluster.replicas.reduce((instances, { generation }) => instances + generation, 0),
-      ),
-      messages: sum(({ cluster }) => cluster.messagesSent),
-      steps: sum(({ cluster }) => cluster.stepsTaken),
+      committedOps: groups.reduce((sum, { checker }) => sum + checker.committed.length, 0),
       simulatedMs: platform.now,
-      failoverMs: null,
-      cutOffMs: null,
-      coverage: [],
       met: platform.met,
       traceHash: platform.trace.hash,
     };
