@@ -1,6 +1,6 @@
 // RFC 9110 §13: a request whose validators match gets 304 without a body.
 import { bodyOf, fieldValue, type Reply } from './reply.ts';
-import type { ScriptedRequest } from './script-registry.ts';
+import type { ScriptedRequest } from './script-list.ts';
 
 const weakless = (tag: string): string => tag.trim().replace(/^W\//, '');
 

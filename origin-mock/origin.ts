@@ -1,8 +1,16 @@
 // Creates a scripted origin, without its sockets, that validates the scripts it is given.
-import { assembleOrigin, type OriginWith } from './assemble-origin.ts';
-import { ScriptRegistry } from './script-registry.ts';
 
-export { BODY_KEPT_BYTES, CONTROL_PREFIX, isControl } from './assemble-origin.ts';
+import { assembleOrigin, type OriginWith } from './assemble-origin.ts';
+import { parseScript } from './script.ts';
+import { ScriptList } from './script-list.ts';
+
+/** Takes its scripts unvalidated, from code in its own process. */
+class ScriptRegistry extends ScriptList {
+  /** Appends scripts. If one is invalid, throws an error that explains why and adds none. */
+  override add(...inputs: readonly unknown[]): void {
+    super.add(...inputs.map(parseScript));
+  }
+}
 
 export type Origin = OriginWith<ScriptRegistry>;
 

@@ -11,7 +11,7 @@ import {
   replyOf,
   textReply,
 } from './reply.ts';
-import type { ScriptedRequest } from './script-registry.ts';
+import type { ScriptedRequest } from './script-list.ts';
 
 export interface ArrivedRequest extends ScriptedRequest {
   /** The first 64 KiB of the body as text, and its full length. */

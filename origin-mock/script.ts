@@ -1,10 +1,8 @@
-// Validates a script, and exports all that code needs to work with one.
+// Validates a script.
 import { parseResponse } from './parse-response.ts';
 import { type Script, scriptSchema } from './schema.ts';
 
-export { isDuring, scriptedReply } from './apply-script.ts';
 export type { ScriptInput } from './schema.ts';
-export { parseResponse, type Script, scriptSchema };
 
 /** Throws a message that names every wrong field. */
 export function parseScript(input: unknown): Script {

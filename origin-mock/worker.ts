@@ -2,7 +2,8 @@
 // endpoint. A Worker has no sockets, so some things differ. `reset`, `close` and `garbage` respond with 501. Field
 // lines in the ledger are in lower case and sorted. A body that ends early looks like a reset. Statuses are 200–599.
 // The state lives in the isolate.
-import { BODY_KEPT_BYTES, createOrigin, isControl, type Origin } from './origin.ts';
+import { BODY_KEPT_BYTES, isControl } from './assemble-origin.ts';
+import { createOrigin, type Origin } from './origin.ts';
 import { type FieldLine, type Reply, textReply } from './reply.ts';
 
 interface Env {

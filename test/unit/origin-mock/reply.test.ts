@@ -1,12 +1,14 @@
 // The scripted test origin without sockets: scripts, latencies, conditional requests, paths and the ledger.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { drawLatencyMs, type Latency } from '../../../origin-mock/latency.ts';
+import { drawLatencyMs } from '../../../origin-mock/apply-script.ts';
 import { createOrigin } from '../../../origin-mock/origin.ts';
+import { parseResponse } from '../../../origin-mock/parse-response.ts';
 import * as recipes from '../../../origin-mock/recipes.ts';
 import { type FieldLine, fieldValue, patternBytes, type Reply } from '../../../origin-mock/reply.ts';
-import { parseResponse, parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
-import { covers } from '../../../origin-mock/script-registry.ts';
+import type { Latency } from '../../../origin-mock/schema.ts';
+import { parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
+import { covers } from '../../../origin-mock/script-list.ts';
 import { seededRandom } from '../../../origin-mock/seeded-random.ts';
 
 function originWith(...scripts: ScriptInput[]) {

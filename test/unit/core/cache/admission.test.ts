@@ -16,7 +16,7 @@ import { isSampled, SampledReads } from '../../../../core/cache/admission/read-s
 import { seededRandom } from '../../../../core/random.ts';
 import { isRefill } from '../../../../core/replication/reads/refill.ts';
 import { httpEntryKey } from '../../../../core/sharding/entry-key.ts';
-import { draw } from '../../../../tools/bench/cache/synthetic-traces.ts';
+import { zipfSampler } from '../../../../tools/bench/load/workload.ts';
 import { Solo } from '../../../support/solo.ts';
 
 const THRESHOLD = 1_000;
@@ -218,7 +218,7 @@ describe('a long tail: a million Zipf(0.8) requests over a million URLs', () => 
 
   /** The points of hit ratio that admission costs. All the 391,000 responses fit, and 61 % could be hits. */
   function pointsLost(shard: Shard): number {
-    const next = draw(1_000_000, 0.8, seededRandom(1));
+    const next = zipfSampler(1_000_000, 0.8, seededRandom(1));
     const [requested, stored] = [new Uint8Array(1_000_000), new Uint8Array(1_000_000)];
     let lost = 0;
     for (let i = 0; i < 1_000_000; i++) {
