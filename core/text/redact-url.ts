@@ -1,5 +1,7 @@
 // Removes what may be personal data or a session id from URLs, before they are logged or shown.
+
 import { isListed } from '../glob.ts';
+import { decodedOnce } from '../http/named-values.ts';
 
 /** A path parameter, as in Java's `;jsessionid=VALUE`, or the cookieless session of ASP.NET, `/(S(VALUE))/`. */
 const SESSION = /((?:;|%3b)[\w.-]*=)[^;/]*|(?<=\/)\((?:[a-z]\([^()/]*\))+\)/gi;
@@ -21,16 +23,8 @@ export function redactUrl(target: string, loggedNames: readonly string[], bare?:
   const parts = target.slice(mark + 1).split('&');
   const kept = parts.map((part) => {
     const [name = ''] = part.split('=', 1);
-    if (part === '' || isListed(loggedNames, decodeName(name))) return part;
+    if (part === '' || isListed(loggedNames, decodedOnce(name))) return part;
     return part.includes('=') ? `${name}=` : (bare ?? part);
   });
   return `${redactPath(target.slice(0, mark)) || '/'}?${kept.join('&')}`;
-}
-
-function decodeName(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll('+', ' '));
-  } catch {
-    return text;
-  }
 }

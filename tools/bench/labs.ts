@@ -2,20 +2,14 @@
 
 import { resolve } from 'node:path';
 import { repository } from '../../local/support/repository.ts';
-import { addBackupOptions, type BackupFlags, backupTable, runBackup } from './backup/run-backup.ts';
+import { addBackupOptions, backupTable, runBackup } from './backup/run-backup.ts';
 import { addCacheOptions, type CacheFlags, cacheInputs } from './cache/cache-options.ts';
 import { cachePlots } from './cache/cache-plots.ts';
 import { cacheTable } from './cache/cache-table.ts';
 import { runCache } from './cache/run-cache.ts';
 import { checkoutsTable, runCheckouts } from './checkouts/run-checkouts.ts';
-import {
-  type AccuracyFlags,
-  accuracyText,
-  addAccuracyOptions,
-  EXAMPLES,
-  runAccuracy,
-} from './choose/run-accuracy.ts';
-import { type Lab, withOutput } from './define-lab.ts';
+import { accuracyText, addAccuracyOptions, EXAMPLES, runAccuracy } from './choose/run-accuracy.ts';
+import { type Lab, type LabResult, withOutput } from './define-lab.ts';
 import { runForwardAuth } from './forward-auth/run-forward-auth.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
@@ -23,7 +17,6 @@ import { largeConfigTable, runLargeConfig, TABLES } from './large-config/run-lar
 import {
   addLargeFilesOptions,
   SCENARIOS as LARGE_FILES,
-  type LargeFilesFlags,
   largeFilesTable,
   runLargeFiles,
 } from './large-files/run-large-files.ts';
@@ -34,34 +27,18 @@ import { liveTable } from './live/live-table.ts';
 import { runLive } from './live/run-live.ts';
 import { offloadTable, runOffload } from './offload/run-offload.ts';
 import { overheadPlots, runOverhead } from './overhead/run-overhead.ts';
-import {
-  addOverloadOptions,
-  type OverloadFlags,
-  overloadTable,
-  runOverload,
-} from './overload/run-overload.ts';
+import { addOverloadOptions, overloadTable, runOverload } from './overload/run-overload.ts';
 import { SCENARIOS as OVERLOADS } from './overload/scenarios.ts';
 import { processesPlots, processesTable, runProcesses } from './processes/run-processes.ts';
-import {
-  addRedisStallsOptions,
-  type RedisStallsFlags,
-  redisStallsTable,
-  runRedisStalls,
-} from './redis-stalls/run-redis-stalls.ts';
+import { addRedisStallsOptions, redisStallsTable, runRedisStalls } from './redis-stalls/run-redis-stalls.ts';
 import { WORKLOADS as STALLS, titleOf } from './redis-stalls/workloads.ts';
 import { goalsPlot } from './report/goals-plot.ts';
 import { resiliencePlots } from './resilience/resilience-plots.ts';
 import { resilienceTable } from './resilience/resilience-table.ts';
-import {
-  addResilienceOptions,
-  type ResilienceFlags,
-  resilienceInputs,
-  runResilience,
-  SCENARIOS,
-} from './resilience/run-resilience.ts';
-import { addResizeOptions, type ResizeFlags, resizeTable, runResize } from './resize/run-resize.ts';
-import { addRestartsOptions, type RestartsFlags, runRestarts } from './restarts/run-restarts.ts';
-import { addSoakOptions, findingsTable, runSoak, type SoakFlags } from './restarts/run-soak.ts';
+import { addResilienceOptions, runResilience, SCENARIOS } from './resilience/run-resilience.ts';
+import { addResizeOptions, resizeTable, runResize } from './resize/run-resize.ts';
+import { addRestartsOptions, runRestarts } from './restarts/run-restarts.ts';
+import { addSoakOptions, findingsTable, runSoak } from './restarts/run-soak.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
 import { runService, serviceTable } from './startup/run-service.ts';
 import { runStartup } from './startup/run-startup.ts';
@@ -71,20 +48,20 @@ import { STRATEGY_LABS } from './strategy-labs.ts';
 import { runStreams } from './streams/run-streams.ts';
 import { streamsPlots, streamsTable } from './streams/streams-report.ts';
 import { runTelemetry } from './telemetry/run-telemetry.ts';
-import {
-  addTortureOptions,
-  runTorture,
-  SCENARIOS as TORTURES,
-  type TortureFlags,
-} from './torture/run-torture.ts';
+import { addTortureOptions, runTorture, SCENARIOS as TORTURES } from './torture/run-torture.ts';
 import { torturePlots, tortureTable } from './torture/torture-report.ts';
 import { runTransactions, transactionsTable } from './transactions/run-transactions.ts';
 import { runWarming, siteText, SITES as WARMED_SITES, warmingTable } from './warming/run-warming.ts';
 import { runWatches, watchesTable } from './watches/run-watches.ts';
 import { withGoals } from './with-goals.ts';
-import { addWorldOptions, runWorld, type WorldFlags } from './world/run-world.ts';
+import { addWorldOptions, runWorld } from './world/run-world.ts';
 import { SCENARIOS as SITES } from './world/scenarios.ts';
 import { worldTable } from './world/world-report.ts';
+
+/** The plots of a lab that only shows its figures beside their goals. */
+const goals =
+  (title: string) =>
+  ({ numbers }: Pick<LabResult, 'numbers'>) => [goalsPlot(title, numbers)];
 
 export const LABS: Readonly<Record<string, Lab>> = {
   ...Object.fromEntries(Object.entries(STRATEGY_LABS).map(([name, lab]) => [name, withGoals(name, lab)])),
@@ -157,9 +134,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       ...TABLES.map(({ name }) => `${name}: hits in memory over 32 connections, on plain workerd`),
       'picks in two tiers, healthy and with a quarter of the backends ejected, in Node',
     ],
-    run: withOutput(runLargeConfig, largeConfigTable, ({ numbers }) => [
-      goalsPlot('Large configurations', numbers),
-    ]),
+    run: withOutput(runLargeConfig, largeConfigTable, goals('Large configurations')),
   },
   stored: {
     summary:
@@ -170,25 +145,21 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'aggregates over all keys beside single writes',
       'bytes read for hits of 50 KB, and space for values of 1.2 KB',
     ],
-    run: withOutput(runStored, storedTable, ({ numbers }) => [goalsPlot('Stored keys', numbers)]),
+    run: withOutput(runStored, storedTable, goals('Stored keys')),
   },
   backup: {
     summary: 'time and memory of export and restore with a million keys beside 100,000, on plain workerd',
     notInQuick: 'it fills its stores first',
     addOptions: addBackupOptions,
     workloads: ['values of 100 bytes in one shard of three replicas', 'single writes beside the export'],
-    run: withOutput(
-      (flags, own: BackupFlags) => runBackup({ ...own, ...flags }),
-      backupTable,
-      ({ numbers }) => [goalsPlot('Backup', numbers)],
-    ),
+    run: withOutput(runBackup, backupTable, goals('Backup')),
   },
   service: {
     summary:
       'CPU time until the first response and idle memory of a self-hosted server, in a clone and as a package',
     notInQuick: 'it builds the package, and starts the product again and again',
     workloads: ['first starts and restarts with one and three processes, and the demo; one request each'],
-    run: withOutput(runService, serviceTable, ({ numbers }) => [goalsPlot('Self-hosted service', numbers)]),
+    run: withOutput(runService, serviceTable, goals('Self-hosted service')),
   },
   startup: {
     summary: 'CPU time and size of the bundle before its first request, on plain workerd',
@@ -212,7 +183,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       (flags, { beside = repository }: { beside?: string }) =>
         runCheckouts(flags, resolve(flags.folder, beside)),
       checkoutsTable,
-      ({ numbers }) => [goalsPlot('Checkouts', numbers)],
+      goals('Checkouts'),
     ),
   },
   streams: {
@@ -226,33 +197,21 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'its bodies are long',
     addOptions: addLargeFilesOptions,
     workloads: LARGE_FILES.map(({ name, summary }) => `${name.padEnd(8)} ${summary}`),
-    run: withOutput(
-      (flags, own: LargeFilesFlags) => runLargeFiles({ ...own, ...flags }),
-      largeFilesTable,
-      ({ numbers }) => [goalsPlot('Large files', numbers)],
-    ),
+    run: withOutput(runLargeFiles, largeFilesTable, goals('Large files')),
   },
   overload: {
     summary: 'origin fetches, failures and memory under spikes and faults, beside nginx and Varnish',
     notInQuick: 'it fills its caches first',
     addOptions: addOverloadOptions,
     workloads: OVERLOADS.map(({ name, summary }) => `${name.padEnd(13)} ${summary}`),
-    run: withOutput(
-      (flags, own: OverloadFlags) => runOverload({ ...own, ...flags }),
-      overloadTable,
-      ({ numbers }) => [goalsPlot('Overload', numbers)],
-    ),
+    run: withOutput(runOverload, overloadTable, goals('Overload')),
   },
   world: {
     summary: 'hit latency by region, calls at each object and the bill with 50 data centers, simulated',
     notInQuick: 'it plays several sites',
     addOptions: addWorldOptions,
     workloads: SITES.map(({ name, summary }) => `${name.padEnd(8)} ${summary}`),
-    run: withOutput(
-      (flags, own: WorldFlags) => runWorld({ ...own, ...flags }),
-      worldTable,
-      ({ numbers }) => [goalsPlot('World, simulated', numbers)],
-    ),
+    run: withOutput(runWorld, worldTable, goals('World, simulated')),
   },
   torture: {
     summary:
@@ -260,11 +219,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it waits for workerd to start again and again',
     addOptions: addTortureOptions,
     workloads: TORTURES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
-    run: withOutput(
-      (flags, own: TortureFlags) => runTorture({ ...own, ...flags }),
-      tortureTable,
-      torturePlots,
-    ),
+    run: withOutput(runTorture, tortureTable, torturePlots),
   },
   restarts: {
     summary:
@@ -275,7 +230,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'pages, writes, downloads and WebSockets in an open loop',
       'writes of 100 KB while the objects hardly run',
     ],
-    run: withOutput((flags, own: RestartsFlags) => runRestarts({ ...own, ...flags }), findingsTable),
+    run: withOutput(runRestarts, findingsTable),
   },
   soak: {
     summary: 'growth of memory, descriptors and disk in an hour with every feature on, self-hosted',
@@ -284,7 +239,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     workloads: [
       'pages, uploads, ranges, WebSockets, key-value calls, Redis and purges; every body is checked',
     ],
-    run: withOutput((flags, own: SoakFlags) => runSoak({ ...own, ...flags }), findingsTable),
+    run: withOutput(runSoak, findingsTable),
   },
   resize: {
     summary:
@@ -292,11 +247,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it fills its store first',
     addOptions: addResizeOptions,
     workloads: ['1 → 4 → 2 shards under reads and writes in an open loop; JSON values of 120 to 1,700 bytes'],
-    run: withOutput(
-      (flags, own: ResizeFlags) => runResize({ ...own, ...flags }),
-      resizeTable,
-      ({ numbers }) => [goalsPlot('Resize', numbers)],
-    ),
+    run: withOutput(runResize, resizeTable, goals('Resize')),
   },
   transactions: {
     summary: 'latency of an atomic batch over two shards beside one in a single shard, on plain workerd',
@@ -318,7 +269,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'HINCRBY, MULTI INCR EXPIRE, EXPIRE and a script: 50 clients in a closed loop',
       'RESP and REST with one process, REST with three',
     ],
-    run: withOutput(runHotKeys, hotKeysTable, ({ numbers }) => [goalsPlot('Hot keys', numbers)]),
+    run: withOutput(runHotKeys, hotKeysTable, goals('Hot keys')),
   },
   'forward-auth': {
     summary: 'CPU time of a hit that an auth service must admit beside an open hit, on plain workerd',
@@ -331,11 +282,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it fills its store for each request',
     addOptions: addRedisStallsOptions,
     workloads: STALLS.map(titleOf),
-    run: withOutput(
-      (flags, own: RedisStallsFlags) => runRedisStalls({ ...own, ...flags }),
-      redisStallsTable,
-      ({ numbers }) => [goalsPlot('Redis stalls', numbers)],
-    ),
+    run: withOutput(runRedisStalls, redisStallsTable, goals('Redis stalls')),
   },
   offload: {
     summary: 'origin requests and bytes for realistic visitors, beside nginx and Varnish, default and tuned',
@@ -344,31 +291,27 @@ export const LABS: Readonly<Record<string, Lab>> = {
       'seeded visitors of origins with a TTL, without one, and with Vary: Accept-Language',
       '150 concurrent misses with five values of Accept-Encoding',
     ],
-    run: withOutput(runOffload, offloadTable, ({ numbers }) => [goalsPlot('Origin offload', numbers)]),
+    run: withOutput(runOffload, offloadTable, goals('Origin offload')),
   },
   warming: {
     summary: 'origin load while responses move to new cache shards, against normal, simulated',
     workloads: Object.entries(WARMED_SITES).map(([name, site]) => `${name.padEnd(6)} ${siteText(site)}`),
-    run: withOutput(runWarming, warmingTable, ({ numbers }) => [goalsPlot('Warming, simulated', numbers)]),
+    run: withOutput(runWarming, warmingTable, goals('Warming, simulated')),
   },
   'choose-accuracy': {
     summary: 'the simulated p99 of `choose` against the live one, for three pools',
     notInQuick: 'its requests take their real time',
     addOptions: addAccuracyOptions,
     workloads: EXAMPLES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
-    run: withOutput(
-      (flags, own: AccuracyFlags) => runAccuracy({ ...flags, ...own }),
-      accuracyText,
-      ({ numbers }) => [goalsPlot('Simulation against live', numbers)],
-    ),
+    run: withOutput(runAccuracy, accuracyText, goals('Simulation against live')),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',
     notInQuick: 'its faults take their time',
     addOptions: addResilienceOptions,
     workloads: SCENARIOS.map(({ name, summary }) => `${name.padEnd(28)} ${summary}`),
-    async run(flags, own: ResilienceFlags) {
-      const report = await runResilience({ ...flags, ...resilienceInputs(own) });
+    async run(flags) {
+      const report = await runResilience(flags);
       return {
         report,
         table: resilienceTable(report),

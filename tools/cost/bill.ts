@@ -72,25 +72,19 @@ function billOf(causes: readonly Cause[], requests: number, cpuMs: number, r2: r
     ...linesOf('requests', [['requests', requests]]),
     ...linesOf('cpuMs', [['processor time', requests * cpuMs]]),
   ];
+  const byCause = (what: Priced, name: string, amountOf: (cause: Cause) => number): Line[] =>
+    linesOf(
+      what,
+      causes.map((cause) => [`${cause.name}: ${name}`, amountOf(cause)]),
+    );
   const lines = [
-    ...linesOf(
-      'rowsWritten',
-      causes.map(({ name, work }) => [`${name}: rows written`, work.rowsWritten]),
-    ),
-    ...linesOf(
-      'rowsRead',
-      causes.map(({ name, work }) => [`${name}: rows read`, work.rowsRead]),
-    ),
-    ...linesOf(
-      'calls',
-      causes.map(({ name, work }) => [`${name}: calls`, work.calls]),
-    ),
-    ...linesOf(
+    ...byCause('rowsWritten', 'rows written', ({ work }) => work.rowsWritten),
+    ...byCause('rowsRead', 'rows read', ({ work }) => work.rowsRead),
+    ...byCause('calls', 'calls', ({ work }) => work.calls),
+    ...byCause(
       'awake',
-      causes.map(({ name, work, awakeSeconds }) => [
-        `${name}: objects awake`,
-        (awakeSeconds + CALL_SECONDS * work.calls) * OBJECT_GB,
-      ]),
+      'objects awake',
+      (one) => (one.awakeSeconds + CALL_SECONDS * one.work.calls) * OBJECT_GB,
     ),
     ...r2,
   ].sort((a, b) => b.dollars - a.dollars || b.amount - a.amount);

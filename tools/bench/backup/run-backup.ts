@@ -1,18 +1,19 @@
 // The backup lab: whether `roundel export` and `roundel restore` scale linearly in time and use constant memory with
 // ten times the entries, and how much an export slows down writes.
+
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { kvPath } from '../../../worker/api/client.ts';
 import { runNode } from '../harness/child.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { fillEntries, totalsOf, writeUntil } from '../harness/kv-load.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { residentBytes } from '../harness/process-usage.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { onTestbed, type Testbed } from '../harness/testbed.ts';
 import { bytesText, type NumberRow, row } from '../report/number-row.ts';
 import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
-import { numberWithin } from '../support/list-options.ts';
+import { within } from '../support/list-options.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 
@@ -45,17 +46,14 @@ const FACTOR = 10;
 const GROWTH_RATIO_MAX = 1.25;
 const P99_RATIO_MAX = 2;
 const VALUE = 'v'.repeat(100);
-/** The most that one call may write. */
-const BATCH = 100;
-const FILLERS = 16;
-/** The pause between writes, so that they measure the export's effect and do not slow each other down. */
-const PAUSE_MS = 2;
 const WARM_UP_MS = 2_000;
 const SAMPLE_INTERVAL_MS = 20;
 
 export function addBackupOptions(command: Command): void {
-  command.option('--pairs <n>', 'of the larger store (default: 1,000,000; --quick: 50,000)', (text) =>
-    numberWithin(text, FACTOR * BATCH, 5_000_000, true),
+  command.option(
+    '--pairs <n>',
+    'of the larger store (default: 1,000,000; --quick: 50,000)',
+    within(1_000, 5_000_000, true),
   );
 }
 
@@ -106,60 +104,35 @@ async function measure(bed: Testbed, entries: number): Promise<Size> {
   const file = join(folder, 'export.jsonl');
   bed.progress(`filling a product with ${entries} entries`);
   const filled = await bed.edge({ stateDir });
-  await fill(filled, entries);
+  await fillEntries(filled.api, entries, () => VALUE);
   await filled.stop();
 
   bed.progress('exporting them beside writes');
   // A new process, so that its memory is not that of the filling.
   const source = await bed.edge({ stateDir });
-  await writeUntil(source, pause(WARM_UP_MS));
-  const before = await writeUntil(source, pause(WARM_UP_MS));
+  // The namespace comes first in the scan, so the export must carry each of these writes.
+  const writesUntil = (end: Promise<unknown>) => writeUntil(source.api, 'a', VALUE, end);
+  await writesUntil(pause(WARM_UP_MS));
+  const before = await writesUntil(pause(WARM_UP_MS));
   const exporting = roundel(source, ['export', file]);
-  const during = await writeUntil(source, exporting);
+  const during = await writesUntil(exporting);
   const exported = await exporting;
-  const after = await writeUntil(source, pause(Math.max(WARM_UP_MS, exported.ms / 2)));
+  const after = await writesUntil(pause(Math.max(WARM_UP_MS, exported.ms / 2)));
   await source.stop();
   removeFolder(stateDir);
 
   bed.progress('restoring them');
   const target = await bed.edge();
   const restore = await roundel(target, ['restore', file]);
-  await assertRestored(target, entries);
+  const totals = await totalsOf(target.api, { of: ['count', 'bytes'] });
+  if (totals?.count !== entries || totals.bytes !== entries * VALUE.length) {
+    throw new Error(`Restored ${JSON.stringify(totals)} instead of ${entries} entries`);
+  }
   await target.stop();
   const fileBytes = statSync(file).size;
   removeFolder(folder);
   const writeP99Ms = { alone: quantile([...before, ...after], 0.99), during: quantile(during, 0.99) };
   return { pairs: entries, fileBytes, export: exported, restore, writeP99Ms };
-}
-
-async function fill({ api }: EdgeProcess, entries: number): Promise<void> {
-  let next = 0;
-  const filler = async () => {
-    while (next < entries) {
-      const length = Math.min(BATCH, entries - next);
-      const ops = Array.from({ length }, () => ({ op: 'put', key: `key-${next++}`, value: VALUE }));
-      const refused = (await api.batch('lab', ops)).find(({ status }) => status >= 300);
-      if (refused) throw new Error(`Cannot fill the store: a put returned ${refused.status}`);
-    }
-  };
-  await Promise.all(Array.from({ length: FILLERS }, filler));
-}
-
-/** The keys come first in the scan, so the export must carry each of these writes. */
-async function writeUntil({ api }: EdgeProcess, end: Promise<unknown>): Promise<number[]> {
-  const times: number[] = [];
-  let isOver = false;
-  const stop = () => {
-    isOver = true;
-  };
-  end.then(stop, stop);
-  for (let n = 0; !isOver; n++) {
-    const startedAt = performance.now();
-    await api.text(kvPath('a', `key-${n % 100}`), { method: 'PUT', body: VALUE });
-    times.push(performance.now() - startedAt);
-    await pause(PAUSE_MS);
-  }
-  return times;
 }
 
 async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly string[]): Promise<Transfer> {
@@ -177,19 +150,6 @@ async function roundel({ url, token, workerdPid }: EdgeProcess, args: readonly s
   clearInterval(timer);
   if (status !== 0) throw new Error(`roundel ${args[0]} ended with status ${status}`);
   return { ms: performance.now() - startedAt, ...peaks };
-}
-
-async function assertRestored({ api }: EdgeProcess, entries: number): Promise<void> {
-  const { groups } = await api.json<{ groups: { count: number; bytes: number }[] }>(
-    kvPath('lab', 'aggregate'),
-    {
-      method: 'POST',
-      json: { of: ['count', 'bytes'] },
-    },
-  );
-  if (groups[0]?.count !== entries || groups[0].bytes !== entries * VALUE.length) {
-    throw new Error(`Restored ${JSON.stringify(groups[0])} instead of ${entries} entries`);
-  }
 }
 
 export function backupTable({ sizes, numbers, environment }: BackupReport): string {

@@ -3,23 +3,22 @@
 // differ, it is not a bound: the best choice is then NP-hard, and evicting one large object that is needed soon may
 // keep many small ones. It is then shown for comparison only.
 
-import { type Misses, missCounter } from '../harness/eviction/simulate.ts';
+import { type Misses, missesOf } from '../harness/eviction/simulate.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
 import { PriorityHeap } from '../support/priority-heap.ts';
 
 export function simulateBelady(trace: Trace, bytesMax: number): Misses {
-  const { requests, sizes, keys } = trace;
+  const { requests, keys } = trace;
   const nextUse = nextUses(requests, keys.length);
   /** The priority is the negated time of the next use, so the object needed last comes first. */
   const heap = new PriorityHeap();
   const held = new Float64Array(keys.length);
-  const counter = missCounter(trace);
   let bytes = 0;
-  for (const [i, key] of requests.entries()) {
-    const size = sizes[i] as number;
-    if (held[key] === 0) {
-      counter.miss(i);
-      if (size > bytesMax) continue;
+  return missesOf(trace, (_, size, i) => {
+    const key = requests[i] as number;
+    const isHeld = held[key] !== 0;
+    if (!isHeld) {
+      if (size > bytesMax) return 'miss';
       while (bytes + size > bytesMax) {
         const victim = heap.shift()?.item as number;
         bytes -= held[victim] as number;
@@ -29,8 +28,8 @@ export function simulateBelady(trace: Trace, bytesMax: number): Misses {
       bytes += size;
     }
     heap.set(key, -(nextUse[i] as number));
-  }
-  return counter.misses();
+    return isHeld ? 'hit' : 'miss';
+  });
 }
 
 /** For each request, the index of the next request for the same key, or infinity. */

@@ -1,48 +1,33 @@
 // Synthetic traces for when no real one is available. Each is the pure form of a pattern that real traces mix:
 // constant popularity, a scan through objects that are used only once, a loop, changing popularity, and keys that
 // come in bursts and never again. Keys and sizes depend only on the seed.
+
 import { type Random, seededRandom } from '../../../core/random.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
-import { zipf } from '../load/workload.ts';
+import { traceOf } from '../harness/eviction/trace.ts';
+import { zipfSampler } from '../load/workload.ts';
 
 const KEYS = 10_000;
 const REQUESTS = 100_000;
 const REQUESTS_QUICK = 20_000;
 
-/** Draws indexes in proportion to their popularity. */
-export function draw(count: number, exponent: number, random: Random): () => number {
-  const sums = zipf(count, exponent);
-  for (let i = 1; i < count; i++) sums[i] = (sums[i] as number) + (sums[i - 1] as number);
-  return () => {
-    const wanted = random.next();
-    let low = 0;
-    let high = count - 1;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((sums[middle] as number) < wanted) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
-}
-
 /** For each trace, a function from a request's index to its key's number. */
 const SEQUENCES: Readonly<Record<string, (random: Random, requests: number) => (i: number) => number>> = {
-  zipf: (random) => draw(2 * KEYS, 0.9, random),
+  zipf: (random) => zipfSampler(2 * KEYS, 0.9, random),
   scan: (random, requests) => {
-    const popular = draw(KEYS, 0.9, random);
+    const popular = zipfSampler(KEYS, 0.9, random);
     return (i) => (i % (requests / 5) < requests / 7 ? popular() : KEYS + i);
   },
   loop: (random) => {
-    const popular = draw(KEYS, 0.9, random);
+    const popular = zipfSampler(KEYS, 0.9, random);
     return (i) => (random.next() < 0.5 ? popular() : KEYS + (i % KEYS));
   },
   shift: (random, requests) => {
-    const popular = draw(KEYS, 1, random);
+    const popular = zipfSampler(KEYS, 1, random);
     return (i) => (popular() * 7919 + Math.floor((10 * i) / requests) * 3571) % KEYS;
   },
   bursts: (random) => {
-    const popular = draw(KEYS, 0.8, random);
+    const popular = zipfSampler(KEYS, 0.8, random);
     const recent: number[] = [];
     let last = KEYS;
     return () => {
@@ -79,14 +64,8 @@ function makeTrace(name: string, key: (i: number) => number, requestCount: numbe
     requests[i] = index;
     sizes[i] = sizeByIndex[index] as number;
   }
-  return {
-    name: `synthetic-${name}`,
-    keys: Array.from(indexes.keys(), (number) => `https://www.example.com/${number}`),
-    requests,
-    sizes,
-    distinctBytes: sizeByIndex.reduce((sum, size) => sum + size, 0),
-    isSized: true,
-  };
+  const keys = Array.from(indexes.keys(), (number) => `https://www.example.com/${number}`);
+  return traceOf(`synthetic-${name}`, keys, requests, sizes);
 }
 
 /**
@@ -99,13 +78,6 @@ export function syntheticTraces({ seed, quick }: { seed: number; quick: boolean 
     const random = seededRandom(seed);
     const sized = makeTrace(name, sequence(random, count), count, random);
     const ones = sized.sizes.map(() => 1);
-    const even: Trace = {
-      ...sized,
-      name: `${sized.name}-even`,
-      sizes: ones,
-      distinctBytes: sized.keys.length,
-      isSized: false,
-    };
-    return [even, sized];
+    return [traceOf(`${sized.name}-even`, sized.keys, sized.requests, ones), sized];
   });
 }

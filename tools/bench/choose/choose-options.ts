@@ -1,9 +1,10 @@
 // The command-line options of `bench choose`.
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { strategySchema } from '../../../core/config/schema/strategy-schema.ts';
 import type { Scheme } from '../replay/raw-request.ts';
 import { addLogOptions } from '../replay/replay-options.ts';
-import { numberWithin } from '../support/list-options.ts';
+import { within } from '../support/list-options.ts';
 
 /** A value for all backends under the empty id, and exceptions by id. */
 export type ByBackend = ReadonlyMap<string, number>;
@@ -39,9 +40,6 @@ export const DEFAULTS = {
   /** Of the capacity that is left without the heaviest backend. */
   load: 0.6,
 } as const;
-
-const within = (min: number, max: number, isInteger: boolean) => (text: string) =>
-  numberWithin(text, min, max, isInteger);
 
 const byBackend = (parse: (text: string) => number) => (text: string) =>
   new Map(

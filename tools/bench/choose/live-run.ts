@@ -1,10 +1,11 @@
 // Repeats cells of the comparison on a local workerd against mock origins. Each cell has a pool and origins of its own,
 // so several run at once. A live run is far shorter than the simulation, so its trace is simulated too.
+
 import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { InputError } from '../support/input-error.ts';
-import { mean, quantile, sum } from '../support/statistics.ts';
+import { mean, median, quantile, sum } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 import { type Cell, standardDeviation } from './cell.ts';
 import { type LiveEdge, startLiveEdge } from './live-edge.ts';
@@ -116,10 +117,7 @@ export async function runLive(
   );
   const repeats = repeatsOf(deviations, atOnce * Math.ceil(settings.length / atOnce));
   const planned = settings.flatMap((setting, i) => new Array<NamedSetting>(repeats[i] ?? 1).fill(setting));
-  const typicalP99Ms = quantile(
-    simulations.flat().flatMap(({ p99Ms }) => p99Ms ?? []),
-    0.5,
-  );
+  const typicalP99Ms = median(simulations.flat().flatMap(({ p99Ms }) => p99Ms ?? []));
   const overheadMsMax = Math.max(OVERHEAD_MS_MIN, OVERHEAD_RATIO * (typicalP99Ms || 0));
   const roundSeconds = (trace.atMs.at(-1) ?? 0) / 1_000 + 2;
 

@@ -1,10 +1,11 @@
 // Measures how spreading hot keys changes the load of the busiest backend, and its cost: keys that several backends
 // store.
+
 import type { Balancer } from '../../../core/load-balancing/strategies/balancer.ts';
 import { createBalancer } from '../../../core/load-balancing/strategies/create-balancer.ts';
 import { spreadHotKeys } from '../../../core/load-balancing/strategies/hot-keys.ts';
 import { type Random, seededRandom } from '../../../core/random.ts';
-import { makeBackends, makeKeys, zipf } from '../load/workload.ts';
+import { makeBackends, makeKeys, zipfSampler } from '../load/workload.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 
 const BACKENDS = 100;
@@ -25,27 +26,10 @@ export interface Spreading {
   readonly extraCopies: number;
 }
 
-/** Draws the numbers of keys from a Zipf distribution with exponent 0.99. */
-function drawing(random: Random): () => number {
-  const sums = zipf(KEYS, ZIPF_EXPONENT);
-  for (let i = 1; i < KEYS; i++) sums[i] = (sums[i] as number) + (sums[i - 1] as number);
-  return () => {
-    const wanted = random.next();
-    let low = 0;
-    let high = KEYS - 1;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((sums[middle] as number) < wanted) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
-}
-
 /** Sends requests with Zipf-distributed keys (exponent 0.99), one after the other. */
 export function measureSpreading(balancer: Balancer, requests: number, random: Random): Spreading {
   const keys = makeKeys(KEYS, random);
-  const draw = drawing(random);
+  const draw = zipfSampler(KEYS, ZIPF_EXPONENT, random);
   const counts = new Float64Array(BACKENDS);
   const copies = new Set<number>();
   const requestedKeys = new Set<number>();
@@ -66,7 +50,7 @@ export function measureSpreading(balancer: Balancer, requests: number, random: R
 /** The processor time of a pick in nanoseconds, after the hot keys are known. */
 function pickNanos(balancer: Balancer, requests: number, random: Random): number {
   const keys = makeKeys(KEYS, random);
-  const draw = drawing(random);
+  const draw = zipfSampler(KEYS, ZIPF_EXPONENT, random);
   const requestedKeys = Array.from({ length: requests }, () => keys[draw()] as string);
   const pick = (key: string): void => {
     for (const _ of balancer.order(key, IDLE)) break;

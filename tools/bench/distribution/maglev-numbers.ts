@@ -1,20 +1,18 @@
 // The figures for which the design sets goals for Maglev hashing, and the npm package with which the time to build
 // the table is compared.
+
 import { createBalancer } from '../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../core/random.ts';
 import { makeBackends, type WeightedBackend } from '../load/workload.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { bestsMs, movementOf, ownersOf } from './measure.ts';
+import { bestsMs, furthestOff, movementOf, ownersOf } from './measure.ts';
 import { hashringPackage } from './npm-packages.ts';
 
 const build = (backends: readonly WeightedBackend[]) =>
   createBalancer({ type: 'maglev', maxShare: 1.1, hashSeed: 0 }, backends, seededRandom(0));
 
-function worstShare(backends: readonly WeightedBackend[]): number {
-  const total = backends.reduce((sum, { weight }) => sum + weight, 0);
-  const shares = build(backends).shares?.() ?? [];
-  return Math.max(...backends.map(({ weight }, i) => Math.abs(((shares[i] ?? 0) * total) / weight - 1)));
-}
+const worstShare = (backends: readonly WeightedBackend[]) =>
+  furthestOff(backends, build(backends).shares?.() ?? []);
 
 /** `keys` is the sample of keys with which moves are counted. */
 export function maglevNumbers(keys: readonly string[], budgetMs: number): NumberRow[] {

@@ -47,6 +47,12 @@ export function spreadOf(
   return { max: Math.max(...ratios), min: Math.min(...ratios), deviation: Math.sqrt(variance) };
 }
 
+/** The largest deviation of a share from its share by weight, as a fraction of that. */
+export function furthestOff(backends: readonly WeightedBackend[], shares: readonly number[]): number {
+  const { max, min } = spreadOf({ weighted: true }, backends, shares);
+  return Math.max(max - 1, 1 - min);
+}
+
 export interface Movement {
   /** The fraction of keys that move after the change, from 0 to 1. */
   readonly moved: number;

@@ -1,15 +1,17 @@
 // The figures for which the design sets goals for these strategies. Each is measured in the same run as what it is
 // compared to, so that the ratios are valid on any machine.
+
 import { aliasTable } from '../../../core/load-balancing/strategies/alias-table.ts';
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { buildHashRing, type HashRing } from '../../../core/sharding/hash-ring.ts';
 import { hashKey } from '../../../core/sharding/key-hash.ts';
+import type { LabOptions } from '../harness/lab.ts';
 import { makeBackends, makeKeys, type WeightedBackend } from '../load/workload.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import type { Contender } from './contender.ts';
 import { hotKeyNumbers } from './hot-key-numbers.ts';
 import { maglevNumbers } from './maglev-numbers.ts';
-import { bestMs, bestsMs, movementOf, ownersOf, weigh } from './measure.ts';
+import { bestMs, bestsMs, furthestOff, movementOf, ownersOf, spreadOf, weigh } from './measure.ts';
 import { consistentHashPackage, hashringPackage } from './npm-packages.ts';
 import { OWN_STRATEGIES } from './own-strategies.ts';
 
@@ -17,15 +19,8 @@ const DEFAULTS = { maxShare: 1.1, seed: 0 };
 const KEYS = 65_536;
 const PICKS = 1_000_000;
 
-/** The largest deviation of a share from its fair share, as a factor. */
-function worstShare(
-  backends: readonly WeightedBackend[],
-  ring: HashRing,
-): { max: number; deviation: number } {
-  const total = backends.reduce((sum, { weight }) => sum + weight, 0);
-  const ratios = backends.map(({ weight }, i) => ((ring.shares[i] ?? 0) * total) / weight);
-  return { max: Math.max(...ratios), deviation: Math.max(...ratios.map((ratio) => Math.abs(ratio - 1))) };
-}
+const worstShare = (backends: readonly WeightedBackend[], { shares }: HashRing) =>
+  spreadOf({ weighted: true }, backends, shares);
 
 function evenness(): NumberRow[] {
   const rows: NumberRow[] = [];
@@ -53,7 +48,7 @@ function evenness(): NumberRow[] {
     [1.05, 0.05],
   ] as const) {
     const ring = buildHashRing(weighted, { maxShare, seed: 0 });
-    const { deviation } = worstShare(weighted, ring);
+    const deviation = furthestOff(weighted, ring.shares);
     const what = `100 backends of weight 1–10, maxShare ${maxShare}`;
     rows.push(row(`ring: share furthest from its target, ${what}`, deviation, 'ratio', '≤', goal));
     rows.push(row(`ring: memory, ${what}`, ring.bytes, 'bytes'));
@@ -165,13 +160,7 @@ function builds(budgetMs: number): NumberRow[] {
 }
 
 /** A quick run has shorter timings and takes a few seconds. */
-export function measureNumbers({
-  quick,
-  seed,
-}: {
-  readonly quick: boolean;
-  readonly seed: number;
-}): NumberRow[] {
+export function measureNumbers({ quick, seed }: Pick<LabOptions, 'quick' | 'seed'>): NumberRow[] {
   const budgetMs = quick ? 200 : 1000;
   const keys = makeKeys(KEYS, seededRandom(seed));
   const own = OWN_STRATEGIES.find(({ name }) => name === 'consistent-hash');

@@ -1,21 +1,14 @@
 // Configures nginx, HAProxy and Varnish to tell which backend their consistent hashing chooses. A request names the
 // pool by its path and the key in X-Key, and the response has the backend's index in X-Backend. No backend exists, and
 // no request leaves the program. Rings depend on the backends' names, so these are the same in every run.
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Recipe } from '../harness/neighbours/neighbour.ts';
+import { type Recipe, written } from '../harness/neighbours/neighbour.ts';
 import type { WeightedBackend } from '../load/workload.ts';
 
 export type Pools = readonly (readonly WeightedBackend[])[];
 
 export const ROLE = 'hash';
 export const poolPath = (pool: number): string => `/pool${pool}`;
-
-function written(folder: string, name: string, lines: readonly string[]): string {
-  const file = join(folder, name);
-  writeFileSync(file, `${lines.join('\n')}\n`);
-  return file;
-}
 
 /** The backends are sockets that are missing from its folder. It names the one that it has tried. */
 const nginx: Recipe<Pools> = {

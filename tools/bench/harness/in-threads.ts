@@ -1,4 +1,5 @@
 // A worker thread pool for CPU-bound tasks that need neither a clock nor sockets.
+import { once } from 'node:events';
 import { type MessagePort, Worker } from 'node:worker_threads';
 
 /**
@@ -12,29 +13,17 @@ export function inThreads<Task, TaskResult>(
   onBegin: (task: Task, done: number) => void,
 ): Promise<TaskResult[]> {
   const results: TaskResult[] = new Array(tasks.length);
-  let next = 0;
+  // All threads take from one iterator.
+  const pending = tasks.entries();
   let done = 0;
-  const drain = (worker: Worker) =>
-    new Promise<void>((resolve, reject) => {
-      let current = 0;
-      const begin = (): void => {
-        if (next >= tasks.length) {
-          resolve();
-          return;
-        }
-        current = next++;
-        const task = tasks[current] as Task;
-        onBegin(task, done);
-        worker.postMessage(task);
-      };
-      worker.on('message', (result: TaskResult) => {
-        results[current] = result;
-        done++;
-        begin();
-      });
-      worker.on('error', reject);
-      begin();
-    });
+  const drain = async (worker: Worker) => {
+    for (const [i, task] of pending) {
+      onBegin(task, done);
+      worker.postMessage(task);
+      [results[i]] = await once(worker, 'message');
+      done++;
+    }
+  };
   const workers = Array.from({ length: Math.min(threads, tasks.length) }, () => new Worker(module));
   return Promise.all(workers.map(drain))
     .then(() => results)

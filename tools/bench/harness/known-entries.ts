@@ -1,12 +1,12 @@
 // Key-value entries whose values follow from their number and version, so that a lab can write many and verify each
 // afterwards.
+
 import { createHash } from 'node:crypto';
 import type { BatchResult } from '../../../core/api/kv.ts';
 import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
+import { inBatches } from './kv-load.ts';
 
 const NAMESPACE = 'known';
-/** The most that one call may have. */
-const BATCH = 100;
 const CALLS_AT_ONCE = 4;
 /** Value sizes like those of sessions and carts: most are small, and the mean is about 500 bytes. */
 const VALUE_BYTES = [120, 150, 200, 250, 300, 350, 450, 600, 900, 1_700];
@@ -36,7 +36,7 @@ export class KnownEntries {
 
   /** In atomic batches, since such a batch is one log item in a single shard. */
   fill(api: ApiClient): Promise<void> {
-    return this.#inBatches(async (numbers) => {
+    return inBatches(this.count, CALLS_AT_ONCE, async (numbers) => {
       const ops = numbers.map((n) => ({ op: 'put', key: keyOf(n), value: knownValue(n, 0), ttl: ttlOf(n) }));
       const { results } = await api.json<{ results: BatchResult[] }>(kvPath(NAMESPACE), {
         method: 'POST',
@@ -66,7 +66,7 @@ export class KnownEntries {
   /** Reads all entries. Returns the keys of those that are missing, or have another value or ETag. */
   async wrong(api: ApiClient): Promise<string[]> {
     const wrong: string[] = [];
-    await this.#inBatches(async (numbers) => {
+    await inBatches(this.count, CALLS_AT_ONCE, async (numbers) => {
       const ops = numbers.map((n) => ({ op: 'get', key: keyOf(n) }));
       const results = await api.batch(NAMESPACE, ops);
       wrong.push(
@@ -95,15 +95,5 @@ export class KnownEntries {
       if (value === knownValue(n, version)) return true;
     }
     return value === knownValue(n, last.version) && etag === last.etag;
-  }
-
-  async #inBatches(work: (numbers: number[]) => Promise<void>): Promise<void> {
-    let next = 0;
-    const caller = async () => {
-      while (next < this.count) {
-        await work(Array.from({ length: Math.min(BATCH, this.count - next) }, () => next++));
-      }
-    };
-    await Promise.all(Array.from({ length: CALLS_AT_ONCE }, caller));
   }
 }

@@ -1,14 +1,15 @@
 // Measures a process together with all its descendants. It reads Linux's /proc, and throws elsewhere.
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { sum } from '../support/statistics.ts';
+import { readProc } from './process-usage.ts';
 
 const CLOCK_TICK_MS = 10;
 
 /** Includes descendants that have ended and were waited for. */
 export function treeCpuMs(root: number): number {
   const ticks = treeOf(root).flatMap((pid) => {
-    const stat = read(`${pid}/stat`);
+    const stat = readProc(`${pid}/stat`);
     // proc(5): the name in brackets is field 2; utime, stime, cutime and cstime are fields 14 to 17.
     return stat
       .slice(stat.lastIndexOf(')') + 2)
@@ -27,7 +28,7 @@ export interface TreeMemory {
 }
 
 export const treeMemory = (root: number): TreeMemory =>
-  memoryOf(treeOf(root).map((pid) => read(`${pid}/smaps`)));
+  memoryOf(treeOf(root).map((pid) => readProc(`${pid}/smaps`)));
 
 /** `smaps`: the text of /proc/PID/smaps of each process. */
 export function memoryOf(smaps: readonly string[]): TreeMemory {
@@ -51,16 +52,7 @@ export function memoryOf(smaps: readonly string[]): TreeMemory {
 
 function treeOf(pid: number): number[] {
   const children = readdirSync(`/proc/${pid}/task`).flatMap(
-    (thread) => read(`${pid}/task/${thread}/children`).match(/\d+/g) ?? [],
+    (thread) => readProc(`${pid}/task/${thread}/children`).match(/\d+/g) ?? [],
   );
   return [pid, ...children.map(Number).flatMap(treeOf)];
-}
-
-/** Empty if the thread or process has just ended. */
-function read(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, 'utf8');
-  } catch {
-    return '';
-  }
 }

@@ -26,31 +26,20 @@ function childrenOf(pid: number, thread: string): number[] {
 
 /** The processes that `pid` started with a command that contains `word`, oldest first; none if unknown. */
 export function childrenRunning(pid: number, word: string): number[] {
-  try {
-    const isIt = (child: number) => readFileSync(`/proc/${child}/cmdline`, 'utf8').includes(word);
-    return childrenOf(pid, String(pid)).filter(isIt);
-  } catch {
-    return [];
-  }
+  const children = readProc(`${pid}/task/${pid}/children`).match(/\d+/g) ?? [];
+  return children.map(Number).filter((child) => readProc(`${child}/cmdline`).includes(word));
 }
 
 /** Returns null if the system does not report it. */
 export function residentBytes(pid: number): number | null {
-  try {
-    const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-    return kib === undefined ? null : Number(kib) * 1_024;
-  } catch {
-    return null;
-  }
+  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readProc(`${pid}/status`))?.[1];
+  return kib === undefined ? null : Number(kib) * 1_024;
 }
 
 /** What the process has read from files with system calls, cached or not; null if the system does not report it. */
 export function bytesRead(pid: number | null): number | null {
-  try {
-    return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
-  } catch {
-    return null;
-  }
+  const bytes = /^rchar: (\d+)$/m.exec(readProc(`${pid}/io`))?.[1];
+  return bytes === undefined ? null : Number(bytes);
 }
 
 export interface MemoryWatch {
@@ -73,4 +62,13 @@ export function watchMemory(pid: number | null): MemoryWatch {
       return before === null || most === null ? null : Math.max(most, sample() ?? 0) - before;
     },
   };
+}
+
+/** Empty if the thread or process has just ended, or the system has no /proc. */
+export function readProc(path: string): string {
+  try {
+    return readFileSync(`/proc/${path}`, 'utf8');
+  } catch {
+    return '';
+  }
 }

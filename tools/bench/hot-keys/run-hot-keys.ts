@@ -1,5 +1,6 @@
 // The hot-keys lab: Redis clients that all write one key, beside the same clients with a key each. RESP connections reach
 // one isolate; REST requests to several processes reach several.
+
 import { Agent, request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { Redis } from 'ioredis';
@@ -7,7 +8,7 @@ import type { EdgeProcess } from '../harness/edge-process.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { onTestbed, type Testbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { figuresText } from '../report/numbers-table.ts';
 import { median } from '../support/statistics.ts';
 
 export type HotKeysReport = LabReport<'hot-keys'>;
@@ -128,11 +129,5 @@ function restClient(bed: Testbed, edge: EdgeProcess): Client {
   };
 }
 
-export function hotKeysTable({ environment, numbers }: HotKeysReport): string {
-  return [
-    `Hot keys: ${CLIENTS} Redis clients in a closed loop; one shard of three replicas.`,
-    environmentText(environment),
-    '',
-    numbersTable(numbers),
-  ].join('\n');
-}
+export const hotKeysTable = (report: HotKeysReport): string =>
+  figuresText(`Hot keys: ${CLIENTS} Redis clients in a closed loop; one shard of three replicas.`, report);

@@ -14,14 +14,7 @@ export function livePlots({
     const own = throughput.filter(({ workload }) => workload === name);
     if (own.length > 0) plots.push(throughputPlot(`${name}: ${summary}`, base, own));
   }
-  for (const rate of new Set(latency.map((row) => row.rate))) {
-    plots.push(
-      latencyPlot(
-        rate,
-        latency.filter((row) => row.rate === rate),
-      ),
-    );
-  }
+  for (const [rate, rows] of Map.groupBy(latency, (row) => row.rate)) plots.push(latencyPlot(rate, rows));
   return plots;
 }
 

@@ -15,7 +15,7 @@ export interface OpenLoop {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** The body of every request. */
-  readonly body?: string | Buffer;
+  readonly body?: string | Buffer | null;
   /** Draws random moments for the requests. Without it, they are evenly spaced. */
   readonly seed?: Arrivals['seed'];
   /** When so many connections are in use, further requests wait. Default: no limit. */
@@ -53,15 +53,14 @@ export interface RunningLoop {
 const DRAIN_TIMEOUT_MS = 30_000;
 
 export function startLoop(options: OpenLoop): RunningLoop {
-  const { perSecond, url, path = '/', method = 'GET', headers, body, seed = 'even' } = options;
+  const { perSecond, url, path = '/', method = 'GET', headers = {}, body = null, seed = 'even' } = options;
   const pool = new ConnectionPool(
     url,
     options.connectionsMax ?? Number.POSITIVE_INFINITY,
     options.connectionsMin,
   );
   const { host } = new URL(url);
-  const requestFor = (at: string) =>
-    wireRequest(host, { method, path: at, ...(headers ? { headers } : {}), ...(body ? { body } : {}) });
+  const requestFor = (at: string) => wireRequest(host, { method, path: at, headers, body });
   const always = typeof path === 'string' ? requestFor(path) : null;
   const requestOf = (n: number) => always ?? requestFor((path as (n: number) => string)(n));
 

@@ -38,30 +38,13 @@ export async function openRound(options: OpenRoundOptions): Promise<OpenResult> 
 }
 
 async function oneLoop(options: OpenRoundOptions): Promise<OpenResult> {
-  const {
-    url,
-    method = 'GET',
-    headers = {},
-    perSecond,
-    seed,
-    connectionsMax,
-    connectionsMin = 0,
-    ms,
-    leadInMs = 0,
-    patienceMs = DRAIN_TIMEOUT_MS,
-  } = options;
+  const { url, ms, leadInMs = 0, patienceMs = DRAIN_TIMEOUT_MS } = options;
   const paths = pathsOf(options);
-  const body = bodyOf(options);
   const loop = startLoop({
+    ...options,
     url: new URL(url).origin,
     path: paths.length === 1 && !options.isAlwaysNew ? (paths[0] as string) : pathByNumber(options),
-    method,
-    headers,
-    ...(body ? { body } : {}),
-    perSecond,
-    seed,
-    connectionsMax,
-    connectionsMin,
+    body: bodyOf(options),
   });
   await loop.started;
   await pause(leadInMs + ms);

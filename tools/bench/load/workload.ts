@@ -45,3 +45,20 @@ export function zipf(count: number, exponent: number): Float64Array {
   const total = parts.reduce((sum, part) => sum + part, 0);
   return parts.map((part) => part / total);
 }
+
+/** Draws ranks, from 0, in proportion to their popularity. */
+export function zipfSampler(count: number, exponent: number, random: Random): () => number {
+  const sums = zipf(count, exponent);
+  for (let i = 1; i < count; i++) sums[i] = (sums[i] as number) + (sums[i - 1] as number);
+  return () => {
+    const wanted = random.next();
+    let low = 0;
+    let high = count - 1;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((sums[middle] as number) < wanted) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
+}

@@ -1,8 +1,10 @@
 // The offload lab: how many requests and bytes reach the origin behind Roundel, nginx and Varnish, for the same visitors.
+
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { bytesText, type NumberRow, row } from '../report/number-row.ts';
 import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
+import { sum } from '../support/statistics.ts';
 import { type Cache, CONTENDERS, type ContenderName, ROUTE_TTL_SECONDS } from './contenders.ts';
 import { play, type Tally } from './play.ts';
 import { Site, STYLES, WITH_TTL } from './site.ts';
@@ -24,7 +26,6 @@ const STAMPEDES = [
   { name: '150 concurrent misses once the coding is known', period: stampede(true), goal: 1 },
 ];
 
-const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 const fetchesOf = ({ fetches }: Tally) => sum(Object.values(fetches));
 const noBots = (tally: Tally) => fetchesOf(tally) - (tally.fetches.bot ?? 0);
 

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import type { NumberRow } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { figuresText } from '../report/numbers-table.ts';
 import { namedList } from '../support/list-options.ts';
 import { CONTENDERS, type Contender, NGINX, ROUNDEL } from './caches.ts';
 import { SCENARIOS, type Scenario, type ScenarioContext } from './scenarios.ts';
@@ -60,12 +60,9 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
   });
 }
 
-export function overloadTable({ environment, numbers, skipped }: OverloadReport): string {
-  return [
+export const overloadTable = (report: OverloadReport): string =>
+  figuresText(
     'Overload: closed-loop load on the default configuration. Memory is the RSS of the serving processes.',
-    environmentText(environment),
-    ...skipped.map((line) => `Skipped ${line}`),
-    '',
-    numbersTable(numbers),
-  ].join('\n');
-}
+    report,
+    ...report.skipped.map((line) => `Skipped ${line}`),
+  );

@@ -18,19 +18,11 @@ export interface HealthStatuses {
 
 /** @param outage the outage of backend `id`; null if no backend dies */
 export function createHealthStatuses(id: string, outage: Outage | null): HealthStatuses {
-  const changes: (SimulatedHealthStatus & { readonly atMs: number })[] = outage
+  const changes: SimulatedHealthStatus[] = outage
     ? [
-        { atMs: 0, state: 'healthy', since: 0 },
-        ...[outage.diesAtMs + MARKED_DOWN_AFTER_MS].map((at) => ({
-          atMs: at,
-          state: 'unhealthy' as const,
-          since: at,
-        })),
-        ...[outage.returnsAtMs + MARKED_UP_AFTER_MS].map((at) => ({
-          atMs: at,
-          state: 'healthy' as const,
-          since: at,
-        })),
+        { state: 'healthy', since: 0 },
+        { state: 'unhealthy', since: outage.diesAtMs + MARKED_DOWN_AFTER_MS },
+        { state: 'healthy', since: outage.returnsAtMs + MARKED_UP_AFTER_MS },
       ]
     : [];
   let next = 0;
@@ -41,7 +33,7 @@ export function createHealthStatuses(id: string, outage: Outage | null): HealthS
     },
     of: (backend) => (next === 0 ? null : (current.get(backend) ?? null)),
     advance(nowMs) {
-      for (let change = changes[next]; change && change.atMs <= nowMs; change = changes[next]) {
+      for (let change = changes[next]; change && change.since <= nowMs; change = changes[next]) {
         current = new Map([[id, change]]);
         next++;
       }

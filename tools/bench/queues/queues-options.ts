@@ -1,7 +1,8 @@
 // The command-line options of the queues lab, and what they are parsed to.
+
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
-import { namedList, numberList, numberWithin } from '../support/list-options.ts';
+import { namedList, numberList, within } from '../support/list-options.ts';
 import { ROUND_TRIP_MS } from './after-simulated-refusal.ts';
 import { CONTENDERS, type Contender } from './contenders.ts';
 import { DISPATCHERS, LOADS, REQUESTS_QUICK } from './run-queues.ts';
@@ -43,20 +44,18 @@ export function addQueuesOptions(command: Command): void {
       `utilization of all backends (default: ${LOADS.join()}; 0.8 where a backend fails; fewer with --quick)`,
       numberList(0.01, 0.99, false),
     )
-    .option('--backends <count>', `default: ${BACKENDS}`, (text) => numberWithin(text, 2, 10_000, true))
+    .option('--backends <count>', `default: ${BACKENDS}`, within(2, 10_000, true))
     .option(
       '--requests <count>',
       `requests per run (default: until p99 is known to ${Math.round(100 * P99_PRECISION)} %, at most 3 million; --quick ${REQUESTS_QUICK})`,
-      (text) => numberWithin(text, 1_000, 100_000_000, true),
+      within(1_000, 100_000_000, true),
     )
     .option(
       '--refuse-from <count>',
       'load shedding: backends refuse at this many requests, including the one in service (default: never)',
-      (text) => numberWithin(text, 1, 10_000, true),
+      within(1, 10_000, true),
     )
-    .option('--threads <count>', 'does not change the results (default: one per core)', (text) =>
-      numberWithin(text, 1, 256, true),
-    )
+    .option('--threads <count>', 'does not change the results (default: one per core)', within(1, 256, true))
     .addHelpText(
       'after',
       [

@@ -1,11 +1,13 @@
 // Turns a log into a trace for the eviction simulation: the GET requests on routes with a cache whose statuses may be
 // stored without explicit permission. The log does not contain TTLs, so everything stays fresh.
+
 import { keyedUrlOf, keyPartsOf } from '../../../core/cache/cache-key.ts';
 import { HEURISTICALLY_CACHEABLE } from '../../../core/cache/statuses.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { filterCookies, filterQuery } from '../../../core/http/forwarding/request-filters.ts';
 import type { Trace } from '../harness/eviction/trace.ts';
+import { traceOf } from '../harness/eviction/trace.ts';
 import type { LoggedRequest } from './access-log.ts';
 
 /** The client already has the response, but the cache is used all the same. */
@@ -52,18 +54,7 @@ export function cachedRequests(): CachedRequests {
     trace(name) {
       if (requests.length === 0) return null;
       const fullSizes = Float64Array.from(sizes, (size, i) => size || sizeOf[requests[i] as number] || 1);
-      const first = new Map<number, number>();
-      for (const [i, index] of requests.entries()) {
-        if (!first.has(index)) first.set(index, fullSizes[i] as number);
-      }
-      return {
-        name,
-        keys,
-        requests: Uint32Array.from(requests),
-        sizes: fullSizes,
-        distinctBytes: [...first.values()].reduce((sum, size) => sum + size, 0),
-        isSized: fullSizes.some((size) => size !== fullSizes[0]),
-      };
+      return traceOf(name, keys, Uint32Array.from(requests), fullSizes);
     },
   };
 }

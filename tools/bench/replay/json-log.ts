@@ -1,4 +1,5 @@
 // Reads a JSON object of an access log, with the field names that servers usually have.
+import { isJsonObject } from '../../../core/config/schema/json.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { withoutPort } from '../../../core/http/ip.ts';
 import { timeOf } from './log-time.ts';
@@ -47,8 +48,6 @@ export const JSON_NAMES = [
   'headers (an object); request ("GET /path HTTP/1.1", or an object with some of these, as Caddy writes)',
 ];
 
-type JsonObject = Readonly<Record<string, unknown>>;
-
 /** `readInner` reads a line that the object contains as text. */
 export function ofJsonText(line: string, readInner: (line: string) => ReadLine): ReadLine {
   try {
@@ -65,8 +64,8 @@ export function ofJsonText(line: string, readInner: (line: string) => ReadLine):
 }
 
 export function ofObject(given: unknown, readInner: (line: string) => ReadLine): ReadLine {
-  if (!isObject(given)) return 'is no JSON object';
-  const value = isObject(given.request) ? { ...given, ...given.request, request: undefined } : given;
+  if (!isJsonObject(given)) return 'is no JSON object';
+  const value = isJsonObject(given.request) ? { ...given, ...given.request, request: undefined } : given;
   const get = (names: readonly string[]): string => {
     const found = names.map((name) => value[name]).find((one) => one !== undefined && one !== null);
     const text = typeof found === 'string' || typeof found === 'number' ? String(found).trim() : '';
@@ -92,7 +91,7 @@ export function ofObject(given: unknown, readInner: (line: string) => ReadLine):
   return {
     clientIp: withoutPort(get(NAMES.clientIp).replace(/,.*/, '')),
     host: get(NAMES.host),
-    scheme: scheme === 'http' || scheme === 'https' ? scheme : isObject(value.tls) ? 'https' : null,
+    scheme: scheme === 'http' || scheme === 'https' ? scheme : isJsonObject(value.tls) ? 'https' : null,
     // Some programs log the method in lower case, but no client sends it so.
     method: (get(NAMES.method) || parts?.[1] || 'GET').toUpperCase(),
     url,
@@ -113,13 +112,10 @@ function wholeNumber(text: string): number | null {
   return /^\d{1,15}(?:\.0)?$/.test(text) ? Number(text) : null;
 }
 
-const isObject = (value: unknown): value is JsonObject =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-
 /** Several lines with the same name may be an array. */
 function ofHeaders(headers: unknown): Fields | null {
   if (headers === undefined || headers === null) return [];
-  if (!isObject(headers)) return null;
+  if (!isJsonObject(headers)) return null;
   const lines = Object.entries(headers).flatMap(([name, value]) =>
     (Array.isArray(value) ? value : [value]).map((one: unknown) => [name.toLowerCase(), one] as const),
   );

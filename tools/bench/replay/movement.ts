@@ -17,14 +17,14 @@ export interface Movement {
   readonly pinnedInOneMovedRatio: number | null;
 }
 
-interface Counted {
-  readonly keys: Set<string>;
-  keysMoved: number;
-  requests: number;
-  requestsMoved: number;
-  unpinned: number;
-  pinnedInOne: number;
-  pinnedInOneMoved: number;
+class Counted {
+  readonly keys = new Set<string>();
+  keysMoved = 0;
+  requests = 0;
+  requestsMoved = 0;
+  unpinned = 0;
+  pinnedInOne = 0;
+  pinnedInOneMoved = 0;
 }
 
 const ratio = (part: number, whole: number): number | null => (whole === 0 ? null : part / whole);
@@ -33,19 +33,8 @@ export function movements() {
   const pools = new Map<string, Counted>();
   return {
     add(before: Destination, after: Destination | null): void {
-      let counted = pools.get(before.pool);
-      if (!counted) {
-        counted = {
-          keys: new Set(),
-          keysMoved: 0,
-          requests: 0,
-          requestsMoved: 0,
-          unpinned: 0,
-          pinnedInOne: 0,
-          pinnedInOneMoved: 0,
-        };
-        pools.set(before.pool, counted);
-      }
+      const counted = pools.get(before.pool) ?? new Counted();
+      pools.set(before.pool, counted);
       const moved = Number(after === null || after.pool !== before.pool || after.home !== before.home);
       // A request that reaches no pool does so every time.
       const isPinnedAfter = after?.isPinned ?? true;

@@ -1,4 +1,5 @@
 // Reads the W3C extended log format, whose "#Fields:" line names the columns. CloudFront and IIS write it.
+import { decodedOnce } from '../../../core/http/named-values.ts';
 import { timeOf } from './log-time.ts';
 import type { ReadLine } from './raw-request.ts';
 
@@ -18,7 +19,7 @@ export function w3cReader(header: string): (line: string) => ReadLine {
     const query = get('cs-uri-query');
     const protocol = get('cs-protocol').toLowerCase();
     const port = get('s-port');
-    const agent = decoded(get('cs(user-agent)').replaceAll('+', ' '));
+    const agent = decodedOnce(get('cs(user-agent)').replaceAll('+', ' '));
     return {
       clientIp: get('c-ip'),
       host: get('x-host-header', 'cs-host', 'cs(host)'),
@@ -36,12 +37,4 @@ export function w3cReader(header: string): (line: string) => ReadLine {
       fields: agent === '' ? [] : [['user-agent', agent]],
     };
   };
-}
-
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
 }

@@ -1,8 +1,9 @@
 // Describes what a run must record so that it can be compared with another: commit, versions, machine, seed.
-import { execFileSync } from 'node:child_process';
+
 import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import { basename } from 'node:path';
+import { git } from '../../../local/support/git.ts';
 import { isPackage, repository } from '../../../local/support/repository.ts';
 
 export interface Environment {
@@ -26,18 +27,6 @@ const [loadBefore = 0] = loadavg();
 function versionOf(packageFile: string): string {
   const { version } = JSON.parse(readFileSync(packageFile, 'utf8')) as { version: string };
   return version;
-}
-
-function git(cwd: string, ...args: string[]): string | null {
-  try {
-    return execFileSync('git', args, {
-      cwd,
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    }).trim();
-  } catch {
-    return null;
-  }
 }
 
 /** As in `Environment`. */

@@ -44,3 +44,12 @@ export function environmentText(environment: Environment, hasTimings = true): st
   const busy = `The machine was busy before (load ${loadBefore.toFixed(1)}): timings are unreliable.`;
   return hasTimings && wasBusy(environment) ? `${line}\n${busy}` : line;
 }
+
+/** The layout of most reports: a title, the run, the lab's own lines, and the figures with their goals. */
+export function figuresText(
+  title: string,
+  report: { environment: Environment; numbers: readonly NumberRow[] },
+  ...lines: string[]
+): string {
+  return [title, environmentText(report.environment), ...lines, '', numbersTable(report.numbers)].join('\n');
+}

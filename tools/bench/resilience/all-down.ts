@@ -2,15 +2,7 @@
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { failures } from './figures.ts';
-import {
-  documentOf,
-  load,
-  PROBE_PATH,
-  prepare,
-  type ResilienceSetup,
-  type Run,
-  type StrategyType,
-} from './setup.ts';
+import { PROBE_PATH, type ResilienceSetup, type Run, type StrategyType } from './setup.ts';
 
 export async function allDown(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
   const { quick, origins } = setup;
@@ -19,9 +11,9 @@ export async function allDown(setup: ResilienceSetup, strategy: StrategyType): P
     health: { path: PROBE_PATH, intervalMs: 1_000 },
     retry: { attemptsMax: origins.length },
   };
-  await prepare(setup, documentOf(setup, `down-${strategy}`, strategy, settings));
+  await setup.prepare(`down-${strategy}`, strategy, settings);
   const refusers = await Promise.all(origins.map((origin) => origin.kill()));
-  const loop = await load(setup);
+  const loop = await setup.load();
   await pause(quick ? 10_000 : 30_000);
   const { requests } = await loop.stop();
   const attempts = refusers

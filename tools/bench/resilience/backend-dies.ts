@@ -3,16 +3,7 @@
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { failures, lastAfterMs } from './figures.ts';
-import {
-  documentOf,
-  load,
-  PROBE_PATH,
-  prepare,
-  type ResilienceSetup,
-  type Run,
-  reasonOf,
-  type StrategyType,
-} from './setup.ts';
+import { PROBE_PATH, type ResilienceSetup, type Run, type StrategyType } from './setup.ts';
 
 const scenario = 'one backend dies';
 
@@ -20,8 +11,8 @@ export async function backendDies(setup: ResilienceSetup, strategy: StrategyType
   const { quick, victim } = setup;
   // The interval is too long for a probe, so only users' requests can reveal the death.
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  await prepare(setup, documentOf(setup, `dies-${strategy}`, strategy, { health }, victim));
-  const loop = await load(setup);
+  await setup.prepare(`dies-${strategy}`, strategy, { health }, victim);
+  const loop = await setup.load();
   await pause(1_000);
   const killedAt = Date.now();
   const { visitors } = await victim.kill();
@@ -29,7 +20,7 @@ export async function backendDies(setup: ResilienceSetup, strategy: StrategyType
   // possible time.
   const unseenMs = Date.now() - killedAt;
   await pause(quick ? 2_000 : 5_000);
-  const reason = await reasonOf(setup, victim.name);
+  const reason = await setup.reason();
   const { requests } = await loop.stop();
   const users = visitors.filter(({ head }) => /^GET \/user\//.test(head)).map(({ at }) => at);
   return {

@@ -6,14 +6,10 @@ import { pause } from '../support/until.ts';
 import { countBetween, failures, fairness, fairnessPerSecond, lastAfterMs } from './figures.ts';
 import {
   arrivals,
-  documentOf,
   LOAD_AWARE,
-  load,
   PROBE_PATH,
-  prepare,
   type ResilienceSetup,
   type Run,
-  reasonOf,
   type StrategyType,
 } from './setup.ts';
 
@@ -22,7 +18,7 @@ const probesPass = { on: PROBE_PATH, answer: '200' };
 
 async function healthyForASecond(setup: ResilienceSetup) {
   await Promise.all(setup.origins.map((origin) => origin.script(slow(LATENCY_MS, '/user/*'))));
-  const loop = await load(setup);
+  const loop = await setup.load();
   await pause(1_000);
   await setup.victim.script(probesPass, failFast());
   return { loop, failingAt: Date.now() };
@@ -32,7 +28,7 @@ export async function backendFailsFast(setup: ResilienceSetup, strategy: Strateg
   const { origins, quick, victim } = setup;
   // Without ejections and retries, the strategy works alone.
   const settings = { retry: { attemptsMax: 1 }, outlier: { maxEjectedRatio: 0 } };
-  await prepare(setup, documentOf(setup, `fast-${strategy}`, strategy, settings, victim));
+  await setup.prepare(`fast-${strategy}`, strategy, settings, victim);
   const { loop, failingAt } = await healthyForASecond(setup);
   const seconds = quick ? 3 : 6;
   await pause(1_000 * seconds);
@@ -53,10 +49,10 @@ export async function backendFailsFast(setup: ResilienceSetup, strategy: Strateg
 export async function failsFastAndIsEjected(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
   const { quick, victim } = setup;
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  await prepare(setup, documentOf(setup, `eject-${strategy}`, strategy, { health }, victim));
+  await setup.prepare(`eject-${strategy}`, strategy, { health }, victim);
   const { loop, failingAt } = await healthyForASecond(setup);
   await pause(quick ? 2_000 : 4_000);
-  const reason = await reasonOf(setup, victim.name);
+  const reason = await setup.reason();
   const { requests } = await loop.stop();
   const own = await arrivals([victim]);
   return {

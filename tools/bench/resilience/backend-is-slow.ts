@@ -4,16 +4,7 @@ import { slow } from '../../../origin-mock/recipes.ts';
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { countBetween, failures, quantileOfSeconds } from './figures.ts';
-import {
-  arrivals,
-  documentOf,
-  LOAD_AWARE,
-  load,
-  prepare,
-  type ResilienceSetup,
-  type Run,
-  type StrategyType,
-} from './setup.ts';
+import { arrivals, LOAD_AWARE, type ResilienceSetup, type Run, type StrategyType } from './setup.ts';
 
 const LATENCY_MS = 20;
 const TIMES = 20;
@@ -22,10 +13,10 @@ const BUDGET_RATIO = 0.2;
 export async function backendIsSlow(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
   const { origins, quick, victim } = setup;
   const settings = { hedge: { enabled: true }, retryBudget: { ratio: BUDGET_RATIO } };
-  await prepare(setup, documentOf(setup, `slow-${strategy}`, strategy, settings, victim));
+  await setup.prepare(`slow-${strategy}`, strategy, settings, victim);
   await Promise.all(origins.map((origin) => origin.script(slow(LATENCY_MS, '/user/*'))));
   const healthyMs = quick ? 3_000 : 5_000;
-  const loop = await load(setup);
+  const loop = await setup.load();
   await pause(healthyMs);
   await victim.script(slow(TIMES * LATENCY_MS, '/user/*'));
   const slowAt = Date.now();

@@ -3,17 +3,7 @@
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { failures, fairness, fairnessPerSecond } from './figures.ts';
-import {
-  arrivals,
-  documentOf,
-  load,
-  PROBE_PATH,
-  prepare,
-  type ResilienceSetup,
-  type Run,
-  type StrategyType,
-  untilReason,
-} from './setup.ts';
+import { arrivals, PROBE_PATH, type ResilienceSetup, type Run, type StrategyType } from './setup.ts';
 
 /**
  * Long enough to tell shares of 200 requests/s from chance: with 600 requests, the standard deviation is 7 % of a
@@ -28,14 +18,14 @@ export async function comesBack(setup: ResilienceSetup, strategy: StrategyType):
     health: { path: PROBE_PATH, intervalMs: 2_000, fastIntervalMs: 200 },
     slowStart: { windowMs },
   };
-  await prepare(setup, documentOf(setup, `back-${strategy}`, strategy, settings));
-  const loop = await load(setup);
+  await setup.prepare(`back-${strategy}`, strategy, settings);
+  const loop = await setup.load();
   // Wait, because the retry budget grows with the requests and is not what this scenario measures.
   await pause(1_000);
   await victim.kill();
-  await untilReason(setup, victim.name, ['unhealthy']);
+  await setup.untilReason('unhealthy');
   await victim.revive();
-  await untilReason(setup, victim.name, ['healthy', 'warming-up', 'ejected']);
+  await setup.untilReason('healthy', 'warming-up', 'ejected');
   // Measured from its return and not from its first request, because strategies that learn latencies may avoid it at
   // first.
   const backAt = Date.now();

@@ -47,11 +47,9 @@ export function fairnessPerSecond(
   fromAt: number,
   seconds: number,
 ): number[] {
-  return Array.from({ length: seconds }, (_, second) => {
-    const [from, to] = [fromAt + 1_000 * second, fromAt + 1_000 * (second + 1)];
-    const total = countBetween(all, from, to);
-    return total === 0 ? 0 : (backends * countBetween(own, from, to)) / total;
-  });
+  return Array.from({ length: seconds }, (_, second) =>
+    fairness(own, all, backends, fromAt + 1_000 * second, fromAt + 1_000 * (second + 1)),
+  );
 }
 
 /** Like `fairnessPerSecond`, for one period. */

@@ -13,10 +13,10 @@ import { comesBack } from './comes-back.ts';
 import { PER_SECOND, type ResilienceSetup, type Run, type StrategyType, startSetup } from './setup.ts';
 import { weightsChange } from './weights-change.ts';
 
-export interface ResilienceOptions extends LabOptions {
-  readonly scenarios: readonly Scenario[];
-  /** Null for the strategies that each scenario chooses. */
-  readonly strategies: readonly StrategyType[] | null;
+interface ResilienceFlags {
+  readonly scenario?: readonly Scenario[];
+  /** Default: the strategies that each scenario chooses. */
+  readonly strategy?: readonly { readonly name: StrategyType }[];
 }
 
 export interface ResilienceReport {
@@ -90,14 +90,15 @@ export const SCENARIOS: readonly Scenario[] = [
 ];
 
 /** A quick run has shorter runs and fewer strategies. It takes less than two minutes instead of about ten. */
-export async function runResilience(options: ResilienceOptions): Promise<ResilienceReport> {
-  const { quick, scenarios, seed, progress } = options;
+export async function runResilience(options: LabOptions & ResilienceFlags): Promise<ResilienceReport> {
+  const { quick, scenario: scenarios = SCENARIOS, seed, progress } = options;
+  const strategies = options.strategy?.map(({ name }) => name);
   progress('resilience: starting the product and four origins');
-  const setup = await startSetup({ quick, seed });
+  const setup = await startSetup(options);
   try {
     const runs: Run[] = [];
     for (const { name, run, ...own } of scenarios) {
-      for (const strategy of options.strategies ?? (quick ? own.strategiesQuick : own.strategies)) {
+      for (const strategy of strategies ?? (quick ? own.strategiesQuick : own.strategies)) {
         progress(`resilience: ${name}, ${strategy}`);
         runs.push(await run(setup, strategy));
       }
@@ -111,11 +112,6 @@ export async function runResilience(options: ResilienceOptions): Promise<Resilie
   } finally {
     await setup.stop();
   }
-}
-
-export interface ResilienceFlags {
-  readonly scenario?: readonly Scenario[];
-  readonly strategy?: readonly { readonly name: StrategyType }[];
 }
 
 export function addResilienceOptions(command: Command): void {
@@ -133,8 +129,4 @@ export function addResilienceOptions(command: Command): void {
         STRATEGY_TYPES.map((name) => ({ name })),
       ),
     );
-}
-
-export function resilienceInputs({ scenario, strategy }: ResilienceFlags) {
-  return { scenarios: scenario ?? SCENARIOS, strategies: strategy?.map(({ name }) => name) ?? null };
 }

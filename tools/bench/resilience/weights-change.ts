@@ -3,48 +3,33 @@
 import { row } from '../report/number-row.ts';
 import { pause } from '../support/until.ts';
 import { countBetween, failures } from './figures.ts';
-import {
-  documentOf,
-  load,
-  PROBE_PATH,
-  prepare,
-  type ResilienceSetup,
-  type Run,
-  reasonOf,
-  type StrategyType,
-  untilReason,
-} from './setup.ts';
+import { PROBE_PATH, type ResilienceSetup, type Run, type StrategyType } from './setup.ts';
 
 const CHANGE_EVERY_MS = 400;
 const STREAM_EVERY_MS = 50;
 
-interface Streamed {
-  /** Why the stream ended early; null if it was complete. */
-  readonly broken: string | null;
-}
-
-async function stream(url: string, last: string): Promise<Streamed> {
+/** Returns why the stream ended early; null if it was complete. */
+async function stream(url: string, last: string): Promise<string | null> {
   let text = '';
   try {
     const response = await fetch(url);
     for await (const chunk of response.body ?? []) text += Buffer.from(chunk).toString();
   } catch (error) {
-    return { broken: String(error) };
+    return String(error);
   }
-  return { broken: text.includes(last) ? null : `ended after ${text.length} characters` };
+  return text.includes(last) ? null : `ended after ${text.length} characters`;
 }
 
 export async function weightsChange(setup: ResilienceSetup, strategy: StrategyType): Promise<Run> {
-  const { edge, origins, others, quick, victim } = setup;
+  const { edge, origins, quick, victim } = setup;
   const name = `change-${strategy}`;
   const health = { path: PROBE_PATH, intervalMs: 3_600_000 };
-  const document = documentOf(setup, name, strategy, { health });
-  await prepare(setup, document);
+  await setup.prepare(name, strategy, { health });
   const healthStatusOf = async () => (await edge.api.health()).pools[name]?.backends[victim.name];
 
-  const loop = await load(setup);
+  const loop = await setup.load();
   const { visitors } = await victim.kill();
-  await untilReason(setup, victim.name, ['unhealthy']);
+  await setup.untilReason('unhealthy');
   const before = await healthStatusOf();
   const changedAt = Date.now();
 
@@ -64,9 +49,9 @@ export async function weightsChange(setup: ResilienceSetup, strategy: StrategyTy
     await edge.api.json(`/v1/pools/${name}`, { method: 'PATCH', json: { backends } });
     await pause(CHANGE_EVERY_MS);
   }
-  const reason = await reasonOf(setup, victim.name);
+  const reason = await setup.reason();
   const after = await healthStatusOf();
-  const broken = (await Promise.all(streams)).filter(({ broken }) => broken !== null);
+  const broken = (await Promise.all(streams)).filter((why) => why !== null);
   const { requests } = await loop.stop();
   const toTheDead = visitors.filter(({ head }) => /^GET \/user\//.test(head)).map(({ at }) => at);
   const isKept = after?.state === 'unhealthy' && after.since === before?.since;
@@ -87,8 +72,8 @@ export async function weightsChange(setup: ResilienceSetup, strategy: StrategyTy
       row('requests', requests.length, 'count'),
     ],
     notes: [
-      `${changes} versions, ${others.length} living backends, streams of ${(count * STREAM_EVERY_MS) / 1_000} s`,
-      ...broken.map((one) => one.broken ?? ''),
+      `${changes} versions, ${origins.length - 1} living backends, streams of ${(count * STREAM_EVERY_MS) / 1_000} s`,
+      ...broken,
     ],
   };
 }

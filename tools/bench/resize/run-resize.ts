@@ -1,4 +1,5 @@
 // The resize lab: what clients notice while the shards go from 1 to 4 and then to 2 under a steady load, on plain workerd.
+
 import type { Command } from 'commander';
 import { seededRandom } from '../../../core/random.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
@@ -7,8 +8,8 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
-import { numberWithin } from '../support/list-options.ts';
+import { figuresText } from '../report/numbers-table.ts';
+import { within } from '../support/list-options.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 import { type Period, steadyLoad } from './steady-load.ts';
@@ -39,11 +40,15 @@ const PAUSE_GOAL_MS = 1_000;
 
 export function addResizeOptions(command: Command): void {
   command
-    .option('--pairs <n>', 'stored entries (default: 100,000; --quick: 10,000)', (text) =>
-      numberWithin(text, 1_000, 1_000_000, true),
+    .option(
+      '--pairs <n>',
+      'stored entries (default: 100,000; --quick: 10,000)',
+      within(1_000, 1_000_000, true),
     )
-    .option('--rate <n>', `requests a second, half of them writes (default: ${PER_SECOND})`, (text) =>
-      numberWithin(text, 2, 5_000, true),
+    .option(
+      '--rate <n>',
+      `requests a second, half of them writes (default: ${PER_SECOND})`,
+      within(2, 5_000, true),
     );
 }
 
@@ -114,12 +119,7 @@ export function rowsOf(before: Period, during: Period): NumberRow[] {
   ];
 }
 
-export function resizeTable({ environment, pairs, perSecond, numbers, findings }: ResizeReport): string {
-  return [
-    `Resize: ${pairs} entries in shards of three replicas, under ${perSecond} requests a second, half of them writes.`,
-    environmentText(environment),
-    '',
-    numbersTable(numbers),
-    ...findings,
-  ].join('\n');
+export function resizeTable(report: ResizeReport): string {
+  const title = `Resize: ${report.pairs} entries in shards of three replicas, under ${report.perSecond} requests a second, half of them writes.`;
+  return [figuresText(title, report), ...report.findings].join('\n');
 }

@@ -2,7 +2,9 @@
 // kinds take turns on the same connections.
 
 import { type CallOptions, kvPath } from '../../../worker/api/client.ts';
+import { inTurn } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { timeOf } from '../harness/kv-load.ts';
 import { median } from '../support/statistics.ts';
 
 const CLIENTS = 8;
@@ -26,23 +28,18 @@ export async function lockRatio({ api }: EdgeProcess, rounds: number): Promise<n
     await (await put(`plain-${client}`)).text();
     await (await put(`plain-${client}`)).text();
   };
-  const timeOf = async (cycle: (client: number) => Promise<void>): Promise<number> => {
-    const startedAt = performance.now();
-    await Promise.all(
-      Array.from({ length: CLIENTS }, async (_, client) => {
-        for (let i = 0; i < CYCLES; i++) await cycle(client);
-      }),
-    );
-    return performance.now() - startedAt;
+  const turn = (cycle: (client: number) => Promise<void>): Promise<number> => {
+    const repeat = async (_: unknown, client: number) => {
+      for (let i = 0; i < CYCLES; i++) await cycle(client);
+    };
+    return timeOf(() => Promise.all(Array.from({ length: CLIENTS }, repeat)));
   };
-  await timeOf(write);
-  await timeOf(lock);
+  await turn(write);
+  await turn(lock);
   const ratios: number[] = [];
   for (let round = 0; round < rounds; round++) {
-    // Each is first in every other round.
-    const order = round % 2 === 0 ? [lock, write] : [write, lock];
     const times = new Map<typeof lock, number>();
-    for (const cycle of order) times.set(cycle, await timeOf(cycle));
+    for (const cycle of inTurn([lock, write], round)) times.set(cycle, await turn(cycle));
     ratios.push((times.get(lock) ?? Number.NaN) / (times.get(write) ?? Number.NaN));
   }
   return median(ratios);

@@ -1,5 +1,6 @@
 // The service lab: what a self-hosted server costs before it has any traffic, as `npm start` in a clone and as the
 // package's command. All processes count, npm included.
+
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +10,7 @@ import { sampleSite } from '../harness/sample-site.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { figuresText } from '../report/numbers-table.ts';
 import { InputError } from '../support/input-error.ts';
 import { median } from '../support/statistics.ts';
 import { type MeasuredService, measureService } from './measure-service.ts';
@@ -90,10 +91,8 @@ function numbersOf(name: string, rounds: readonly Round[]): NumberRow[] {
   ];
 }
 
-export const serviceTable = ({ environment, rounds, numbers }: ServiceReport): string =>
-  [
-    `Self-hosted service: CPU time of all processes until the first response, and idle memory; medians of ${rounds}.`,
-    environmentText(environment),
-    '',
-    numbersTable(numbers),
-  ].join('\n');
+export const serviceTable = (report: ServiceReport): string =>
+  figuresText(
+    `Self-hosted service: CPU time of all processes until the first response, and idle memory; medians of ${report.rounds}.`,
+    report,
+  );

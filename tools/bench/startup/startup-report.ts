@@ -1,5 +1,5 @@
 // The startup report as text and as a plot.
-import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
+import { figuresText, tableOf } from '../report/numbers-table.ts';
 import type { Plot } from '../report/plot.ts';
 import { START_MS_MAX, type StartupReport } from './run-startup.ts';
 
@@ -18,13 +18,8 @@ export function startupPlots({ figures }: StartupReport): Plot[] {
   ];
 }
 
-export function startupTable({
-  environment,
-  rounds,
-  figures,
-  callsBySource,
-  numbers,
-}: StartupReport): string {
+export function startupTable(report: StartupReport): string {
+  const { rounds, figures, callsBySource } = report;
   const ms = (value: number) => `${value.toFixed(0)} ms`;
   const times = tableOf(
     ['processor time', 'median', 'least', 'most'],
@@ -34,14 +29,7 @@ export function startupTable({
     ['functions called at the start, by source', 'calls'],
     callsBySource.map(([source, calls]) => [source || '(the bundler)', calls.toFixed(0)]),
   );
-  return [
-    `Startup: what a new isolate costs before its first request; ${rounds} starts of each in turn on plain workerd.`,
-    environmentText(environment),
-    '',
-    figures.length > 0 ? times : 'This system does not report processor time: nothing is timed.',
-    '',
-    sources,
-    '',
-    numbersTable(numbers),
-  ].join('\n');
+  const title = `Startup: what a new isolate costs before its first request; ${rounds} starts of each in turn on plain workerd.`;
+  const timed = figures.length > 0 ? times : 'This system does not report processor time: nothing is timed.';
+  return figuresText(title, report, '', timed, '', sources);
 }

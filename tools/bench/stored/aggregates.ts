@@ -1,7 +1,7 @@
 // Measures how long an aggregate over all entries takes, and how much it slows down concurrent writes.
 
-import { kvPath } from '../../../worker/api/client.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { timeOf, totalsOf, writeUntil } from '../harness/kv-load.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
 import { median, quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
@@ -14,8 +14,6 @@ export interface AggregateRound {
   readonly duringMs: readonly number[];
 }
 
-/** The pause between writes, so that they measure the aggregate's effect and do not slow each other down. */
-const PAUSE_MS = 2;
 const CPU_SAMPLES = 5;
 
 /** Both halves of the round take at least `ms`. */
@@ -24,39 +22,20 @@ export async function aggregateRound(
   entries: number,
   ms: number,
 ): Promise<AggregateRound> {
-  const aloneMs = await writeUntil(edge, pause(ms));
+  const aloneMs = await writeUntil(edge.api, 'other', 'value', pause(ms));
   const aggregateMs: number[] = [];
   const aggregates = async (): Promise<void> => {
     for (const endsAt = performance.now() + ms; performance.now() < endsAt; ) {
       aggregateMs.push(await timeOf(() => aggregate(edge, entries)));
     }
   };
-  return { aloneMs, duringMs: await writeUntil(edge, aggregates()), aggregateMs };
+  return { aloneMs, duringMs: await writeUntil(edge.api, 'other', 'value', aggregates()), aggregateMs };
 }
 
 async function aggregate(edge: EdgeProcess, entries: number): Promise<void> {
   const json = { prefix: 'key-', of: ['count', 'bytes', 'sum', 'min', 'max'] };
-  const { groups } = await edge.api.json<{ groups: { count: number }[] }>(kvPath('lab', 'aggregate'), {
-    method: 'POST',
-    json,
-  });
-  if (groups[0]?.count !== entries)
-    throw new Error(`An aggregate counted ${groups[0]?.count} of ${entries} entries`);
-}
-
-async function writeUntil({ api }: EdgeProcess, end: Promise<void>): Promise<number[]> {
-  const times: number[] = [];
-  let isOver = false;
-  const ended = end.finally(() => {
-    isOver = true;
-  });
-  for (let n = 0; !isOver; n++) {
-    const path = kvPath('other', `key-${n % 100}`);
-    times.push(await timeOf(() => api.text(path, { method: 'PUT', body: 'value' })));
-    await pause(PAUSE_MS);
-  }
-  await ended;
-  return times;
+  const counted = (await totalsOf(edge.api, json))?.count;
+  if (counted !== entries) throw new Error(`An aggregate counted ${counted} of ${entries} entries`);
 }
 
 /** The median CPU time of an aggregate without concurrent writes, or null if the system does not report it. */
@@ -75,10 +54,4 @@ export async function aggregateCpuMs(edge: EdgeProcess, entries: number): Promis
 /** How much aggregates raise the p99 of writes, as the median of the rounds. */
 export function delayOf(rounds: readonly AggregateRound[]): number {
   return median(rounds.map(({ aloneMs, duringMs }) => quantile(duringMs, 0.99) - quantile(aloneMs, 0.99)));
-}
-
-async function timeOf(work: () => Promise<unknown>): Promise<number> {
-  const startedAt = performance.now();
-  await work();
-  return performance.now() - startedAt;
 }

@@ -1,14 +1,16 @@
 // What stored data costs the disk: the bytes that a hit reads, and the space that a replica takes for values. Both are
 // counts, so they are the same on a busy machine.
+
 import { globSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { fillEntries } from '../harness/kv-load.ts';
 import { bytesRead } from '../harness/process-usage.ts';
 import { NO_MEMORY_TIER, sampleSite } from '../harness/sample-site.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import type { Testbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { fillCache, fillEntries } from './fill.ts';
+import { fillCache } from './fill.ts';
 
 const PAGE_BYTES = 50_000;
 /** Several times what SQLite and the shard keep in memory. */
@@ -41,7 +43,7 @@ export async function spacePerValue(bed: Testbed, count: number): Promise<Number
   const stateDir = temporaryFolder('bench');
   try {
     const edge = await bed.edge({ stateDir });
-    await fillEntries(edge, count, (n) => String(n).padEnd(VALUE_BYTES, 'x'));
+    await fillEntries(edge.api, count, (n) => String(n).padEnd(VALUE_BYTES, 'x'));
     await edge.stop();
     const [largest] = globSync(join(stateDir, '**/*ShardReplica/*.sqlite')).sort(
       (a, b) => statSync(b).size - statSync(a).size,

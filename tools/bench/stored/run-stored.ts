@@ -1,7 +1,9 @@
 // The lab of stored keys: whether the product stays as fast when it holds a hundred times as much, and what an
 // aggregate over all of it and the disk cost. Requests go to all keys in turn, and the shards serve every one.
+
 import { compare } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { fillEntries } from '../harness/kv-load.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { hits, NO_MEMORY_TIER, reads, sampleSite, writes } from '../harness/sample-site.ts';
 import { comparisonText, type Load, loadOf, type Summary, summariesOf } from '../harness/summarize.ts';
@@ -10,7 +12,7 @@ import type { RequestSpec } from '../load/request-spec.ts';
 import { row } from '../report/number-row.ts';
 import { median } from '../support/statistics.ts';
 import { type AggregateRound, aggregateCpuMs, aggregateRound, delayOf } from './aggregates.ts';
-import { fillCache, fillEntries } from './fill.ts';
+import { fillCache } from './fill.ts';
 import { readPerHit, spacePerValue } from './footprint.ts';
 
 export interface StoredReport extends LabReport<'stored'> {
@@ -45,7 +47,7 @@ export function runStored(options: LabOptions): Promise<StoredReport> {
     const start = async (keys: number) => {
       bed.progress(`filling a product with ${keys} entries and as many responses`);
       const edge = await bed.edge({ config });
-      await fillEntries(edge, keys, (n) => String(n % 1_000));
+      await fillEntries(edge.api, keys, (n) => String(n % 1_000));
       await fillCache(edge, keys);
       return { keys, edge };
     };

@@ -1,7 +1,7 @@
 // The streams report as text and plots.
 
 import { bytesText } from '../report/number-row.ts';
-import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
+import { figuresText, tableOf } from '../report/numbers-table.ts';
 import type { Plot } from '../report/plot.ts';
 import type { StreamsReport } from './run-streams.ts';
 
@@ -38,22 +38,16 @@ export function streamsPlots({ runs }: StreamsReport): Plot[] {
   ];
 }
 
-export function streamsTable({ environment, runs, numbers }: StreamsReport): string {
+export function streamsTable(report: StreamsReport): string {
   const table = tableOf(
     ['one body', 'bytes', 'bytes/s', 'memory it took'],
-    runs.map(({ contender, direction, bytes, bytesPerSecond, memoryBytes }) => [
+    report.runs.map(({ contender, direction, bytes, bytesPerSecond, memoryBytes }) => [
       `${direction}, ${contender}`,
       bytesText(bytes),
       bytesText(bytesPerSecond),
       memoryBytes === null ? '–' : bytesText(memoryBytes),
     ]),
   );
-  return [
-    'Streams: memory of workerd while one long body passes, beyond what it had before.',
-    environmentText(environment),
-    '',
-    table,
-    '',
-    numbersTable(numbers),
-  ].join('\n');
+  const title = 'Streams: memory of workerd while one long body passes, beyond what it had before.';
+  return figuresText(title, report, '', table);
 }

@@ -1,5 +1,7 @@
 // Sends one body through a proxy, in either direction, without keeping it.
+
 import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { chunks } from './chunks.ts';
 
@@ -27,7 +29,5 @@ async function upload(url: string, bytes: number): Promise<number> {
     request.on('response', resolve).on('error', reject);
   });
   await pipeline(chunks(bytes), request);
-  let text = '';
-  for await (const data of await responded) text += data;
-  return Number(text);
+  return Number(await text(await responded));
 }

@@ -24,5 +24,8 @@ export function numberWithin(text: string, min: number, max: number, isInteger: 
   return value;
 }
 
+export const within = (min: number, max: number, isInteger: boolean) => (text: string) =>
+  numberWithin(text, min, max, isInteger);
+
 export const numberList = (min: number, max: number, isInteger: boolean) => (text: string) =>
   text.split(',').map((one) => numberWithin(one, min, max, isInteger));

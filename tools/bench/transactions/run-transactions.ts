@@ -4,10 +4,11 @@
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { slotOfKey, targetSlotMap } from '../../../core/sharding/slot-map.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
+import { timeOf } from '../harness/kv-load.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { row } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { figuresText } from '../report/numbers-table.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 
@@ -38,10 +39,8 @@ export function runTransactions(options: LabOptions): Promise<TransactionsReport
         one.push(...times[0]);
         two.push(...times[1]);
       }
-      const [figure, ratio] = [
-        `two shards against one, ${how}, p50`,
-        quantile(two, 0.5) / quantile(one, 0.5),
-      ];
+      const figure = `two shards against one, ${how}, p50`;
+      const ratio = quantile(two, 0.5) / quantile(one, 0.5);
       numbers.push(
         row(`one shard, ${how}, p50`, quantile(one, 0.5), 'ms'),
         row(`two shards, ${how}, p50`, quantile(two, 0.5), 'ms'),
@@ -63,19 +62,14 @@ async function timesOf({ api }: EdgeProcess, keys: readonly string[], pauseMs: n
   const json = { atomic: true, ops: keys.map((key) => ({ op: 'increment', key })) };
   const times: number[] = [];
   for (let i = 0; i < TURN_BATCHES; i++) {
-    const startedAt = performance.now();
-    await api.text(`/v1/kv/${NAMESPACE}`, { method: 'POST', json });
-    times.push(performance.now() - startedAt);
+    times.push(await timeOf(() => api.text(`/v1/kv/${NAMESPACE}`, { method: 'POST', json })));
     if (pauseMs > 0) await pause(pauseMs);
   }
   return times;
 }
 
-export function transactionsTable({ environment, batches, numbers }: TransactionsReport): string {
-  return [
-    `Transactions: ${batches} atomic batches of two increments for each figure, one after another; two shards of three replicas.`,
-    environmentText(environment),
-    '',
-    numbersTable(numbers),
-  ].join('\n');
-}
+export const transactionsTable = (report: TransactionsReport): string =>
+  figuresText(
+    `Transactions: ${report.batches} atomic batches of two increments for each figure, one after another; two shards of three replicas.`,
+    report,
+  );

@@ -1,6 +1,7 @@
 // Simulates one site while its cache shards are resized. The product's resize driver, Directory transitions and shard
 // map decide when each URL moves. The shards are a model: a URL is a hit if its current group fetched it less than a
 // TTL ago.
+
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { NEWEST_PROTOCOL } from '../../../core/replication/state/messages.ts';
 import { drive, type OwnCall } from '../../../core/resharding/driver/drive.ts';
@@ -15,7 +16,7 @@ import {
 import { decide } from '../../../core/resharding/job/transitions.ts';
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../core/sharding/slot-map.ts';
-import { zipf } from '../load/workload.ts';
+import { zipf, zipfSampler } from '../load/workload.ts';
 
 export interface Site {
   readonly rps: number;
@@ -71,18 +72,14 @@ function busiest(counts: readonly number[], seconds: number): number {
 
 class ModelCache {
   readonly #site: Site;
-  readonly #random: Random;
-  readonly #sums: Float64Array;
+  readonly #draw: () => number;
   readonly #urls: { readonly slot: number; groupId: string | null; freshUntil: number }[];
 
   /** Begins in the steady state: a URL is fresh for a TTL, and then absent until its next request. */
   constructor(site: Site, random: Random) {
     this.#site = site;
-    this.#random = random;
-    const shares = [...zipf(site.urls, ZIPF)];
-    let sum = 0;
-    this.#sums = Float64Array.from(shares, (share) => (sum += share));
-    this.#urls = shares.map((share, n) => ({
+    this.#draw = zipfSampler(site.urls, ZIPF, random);
+    this.#urls = Array.from(zipf(site.urls, ZIPF), (share, n) => ({
       slot: slotOfKey(httpEntryKey(`https://shop.test/${n}`)),
       groupId: null,
       freshUntil: site.ttlSeconds - random.next() * (site.ttlSeconds + 1 / (share * site.rps)),
@@ -106,17 +103,6 @@ class ModelCache {
       misses += 1;
     }
     return misses;
-  }
-
-  #draw(): number {
-    const wanted = this.#random.next();
-    let [low, high] = [0, this.#sums.length - 1];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#sums[middle] as number) < wanted) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
 

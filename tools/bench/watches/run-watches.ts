@@ -6,7 +6,7 @@ import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { NamespaceMirror } from '../harness/namespace-mirror.ts';
 import { onTestbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
-import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { figuresText } from '../report/numbers-table.ts';
 import { quantile } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
 
@@ -69,9 +69,8 @@ async function measure(
   for (let i = 0; i < writes; i++) {
     const startedAt = performance.now();
     open = watches;
-    const allNotified = new Promise<void>((resolve) => {
-      onAllNotified = resolve;
-    });
+    const { promise: allNotified, resolve } = Promise.withResolvers<void>();
+    onAllNotified = resolve;
     await edge.api.text(kvPath(NAMESPACE, `k${watches}-${i}`), { method: 'PUT', body: 'x' });
     writeMs.push(performance.now() - startedAt);
     await allNotified;
@@ -83,11 +82,8 @@ async function measure(
   return { writeMs, notifiedMs };
 }
 
-export function watchesTable({ environment, writes, numbers }: WatchesReport): string {
-  return [
-    `Watches: ${writes} writes, one after another; time since the start of each write; one shard of three replicas.`,
-    environmentText(environment),
-    '',
-    numbersTable(numbers),
-  ].join('\n');
-}
+export const watchesTable = (report: WatchesReport): string =>
+  figuresText(
+    `Watches: ${report.writes} writes, one after another; time since the start of each write; one shard of three replicas.`,
+    report,
+  );

@@ -1,7 +1,8 @@
 // Reads and writes the file with the latest measurements.
-import { execFileSync } from 'node:child_process';
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { git } from '../../../local/support/git.ts';
 import { repository } from '../../../local/support/repository.ts';
 import type { EventCost, EventName } from './events.ts';
 import type { UnitCosts } from './unit-costs.ts';
@@ -24,22 +25,10 @@ export function readMeasured(): Measured {
 
 /** Returns the file's name. */
 export function writeMeasured({ events, takes }: Pick<Measured, 'events' | 'takes'>, now: Date): string {
-  const measured: Measured = { commit: commit(), at: now.toISOString(), events, takes };
+  const commit = git(repository, 'rev-parse', '--short', 'HEAD');
+  const measured: Measured = { commit, at: now.toISOString(), events, takes };
   const toThousandths = (_: string, value: unknown) =>
     typeof value === 'number' ? Math.round(1_000 * value) / 1_000 : value;
   writeFileSync(join(repository, NAME), `${JSON.stringify(measured, toThousandths, 1)}\n`);
   return NAME;
-}
-
-function commit(): string | null {
-  try {
-    const args = ['rev-parse', '--short', 'HEAD'];
-    return execFileSync('git', args, {
-      cwd: repository,
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
-    }).trim();
-  } catch {
-    return null;
-  }
 }

@@ -12,36 +12,23 @@ export interface Misses {
   readonly byteMissRatio: number;
 }
 
-export interface MissCounter {
-  /** Called with the index of each request that missed. */
-  miss(index: number): void;
-  misses(): Misses;
-}
-
-export function missCounter({ sizes }: Trace): MissCounter {
-  let objects = 0;
-  let bytes = 0;
-  return {
-    miss(index) {
-      objects += 1;
-      bytes += sizes[index] as number;
-    },
-    misses: () => ({
-      objectMissRatio: objects / sizes.length,
-      byteMissRatio: bytes / sizes.reduce((sum, size) => sum + size, 0),
-    }),
-  };
+/** Plays the trace. `serve` gets each request in turn, with its index in the trace, and tells how it ended. */
+export function missesOf(
+  { keys, requests, sizes }: Trace,
+  serve: (key: string, size: number, at: number) => 'hit' | 'miss',
+): Misses {
+  const missed = sizes.filter(
+    (size, at) => serve(keys[requests[at] as number] as string, size, at) === 'miss',
+  );
+  const sum = (some: typeof sizes) => some.reduce((total, size) => total + size, 0);
+  return { objectMissRatio: missed.length / sizes.length, byteMissRatio: sum(missed) / sum(sizes) };
 }
 
 export function simulate(make: PolicyMaker, trace: Trace, bytesMax: number): Misses {
-  const { keys, requests, sizes } = trace;
   const cache = new SizedCache<true>(bytesMax, make(bytesMax));
-  const counter = missCounter(trace);
-  for (const [i, index] of requests.entries()) {
-    const key = keys[index] as string;
-    if (cache.get(key) !== undefined) continue;
-    counter.miss(i);
-    cache.set(key, true, sizes[i] as number);
-  }
-  return counter.misses();
+  return missesOf(trace, (key, size) => {
+    if (cache.get(key) !== undefined) return 'hit';
+    cache.set(key, true, size);
+    return 'miss';
+  });
 }

@@ -18,6 +18,21 @@ export interface Trace {
   readonly isSized: boolean;
 }
 
+export function traceOf(
+  name: string,
+  keys: readonly string[],
+  requests: Uint32Array,
+  sizes: Float64Array,
+): Trace {
+  let [seen, distinctBytes] = [0, 0];
+  for (let i = 0; i < requests.length; i++) {
+    if (requests[i] !== seen) continue;
+    seen++;
+    distinctBytes += sizes[i] as number;
+  }
+  return { name, keys, requests, sizes, distinctBytes, isSized: sizes.some((size) => size !== sizes[0]) };
+}
+
 /** @param path absolute @param name for errors and results */
 export function readTrace(path: string, name: string): Trace {
   return parseTrace(readText(path, `the trace ${name}`), name);
@@ -47,8 +62,6 @@ export function parseTrace(text: string, name: string): Trace {
   const indexOf = new Map<string, number>();
   let columns = PLAIN_COLUMNS;
   let count = 0;
-  let distinctBytes = 0;
-  let isSized = false;
   for (const [i, line] of lines.entries()) {
     const plain = columns === PLAIN_COLUMNS ? PLAIN_LINE.exec(line) : null;
     if (plain === null && NOTHING.test(line)) continue;
@@ -67,27 +80,17 @@ export function parseTrace(text: string, name: string): Trace {
         `Cannot read the trace ${name}: line ${i + 1} is not "time key size": ${JSON.stringify(shown)}${whyNot(line.trim(), columns)}`,
       );
     }
-    const size = Math.max(1, request.size);
     let index = indexOf.get(request.key);
     if (index === undefined) {
       // Copied, because V8 would keep the whole text in memory for a slice of it.
       const own = Buffer.from(request.key).toString();
       index = keys.push(own) - 1;
       indexOf.set(own, index);
-      distinctBytes += size;
     }
     requests[count] = index;
-    sizes[count] = size;
+    sizes[count] = Math.max(1, request.size);
     count++;
-    isSized ||= size !== sizes[0];
   }
   if (count === 0) throw new InputError(`Cannot use the trace ${name}: it holds no request`);
-  return {
-    name,
-    keys,
-    requests: requests.subarray(0, count),
-    sizes: sizes.subarray(0, count),
-    distinctBytes,
-    isSized,
-  };
+  return traceOf(name, keys, requests.subarray(0, count), sizes.subarray(0, count));
 }

@@ -1,9 +1,11 @@
 // Runs other proxies and caches next to the product, if this machine has them. Each gets a configuration from the
 // lab, a temporary folder and its own ports. None of them is required.
+
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
-import { createServer } from 'node:net';
-import { delimiter, resolve } from 'node:path';
+import { once } from 'node:events';
+import { accessSync, constants, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { delimiter, join, resolve } from 'node:path';
 import { until } from '../../support/until.ts';
 import { ended, run } from '../child.ts';
 import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
@@ -47,6 +49,13 @@ export interface Recipe<Backends = Origins> {
 }
 
 const START_TIMEOUT_MS = 10_000;
+
+/** Writes one of a recipe's files, and returns its path. */
+export function written(folder: string, name: string, lines: readonly string[]): string {
+  const file = join(folder, name);
+  writeFileSync(file, `${lines.join('\n')}\n`);
+  return file;
+}
 
 /** The whole path; null if there is no such program. */
 export function onPath(command: string, path = process.env.PATH ?? ''): string | null {
@@ -106,14 +115,10 @@ export async function startNeighbour<Backends>(
 }
 
 /** Another program may take the port before it is used. Then the start fails with a reason. */
-export function freePort(): Promise<number> {
-  const server = createServer();
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      const port = address !== null && typeof address === 'object' ? address.port : 0;
-      server.close(() => resolve(port));
-    });
-  });
+export async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
 }

@@ -1,8 +1,7 @@
 // How to run nginx, HAProxy and Varnish. The first two get one thread, as workerd has for the Worker.
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BODY_BYTES } from '../sample-site.ts';
-import type { Recipe } from './neighbour.ts';
+import { type Recipe, written } from './neighbour.ts';
 
 const hostOf = (url: string) => new URL(url).host;
 
@@ -13,7 +12,6 @@ export const nginx: Recipe = {
   versionFlag: '-v',
   roles: ['constant', 'proxy', 'cache'],
   prepare(folder, ports, { proxied, cached, tuning = '' }) {
-    const file = join(folder, 'nginx.conf');
     const upstream = (name: string, urls: readonly string[]) =>
       `upstream ${name} { ${urls.map((url) => `server ${hostOf(url)};`).join(' ')} keepalive 128; keepalive_requests 1000000000; }`;
     const server = (role: string, location: string) =>
@@ -23,8 +21,7 @@ export const nginx: Recipe = {
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
       (kind) => `${kind}_temp_path ${join(folder, kind)};`,
     );
-    writeFileSync(
-      file,
+    const file = written(folder, 'nginx.conf', [
       `daemon off; master_process off; pid ${join(folder, 'pid')}; error_log stderr error;
 events { worker_connections 4096; }
 http {
@@ -35,9 +32,8 @@ http {
   ${server('constant', `default_type text/plain; return 200 "${'x'.repeat(BODY_BYTES)}";`)}
   ${server('proxy', pass('proxied'))}
   ${server('cache', `${pass('cached')} proxy_cache lab; ${tuning}`)}
-}
-`,
-    );
+}`,
+    ]);
     return ['-p', folder, '-c', file];
   },
 };
@@ -49,10 +45,8 @@ export const haproxy: Recipe = {
   versionFlag: '-v',
   roles: ['proxy'],
   prepare(folder, ports, { proxied }) {
-    const file = join(folder, 'haproxy.cfg');
-    const servers = proxied.map((url, i) => `  server s${i} ${new URL(url).host}`);
-    writeFileSync(
-      file,
+    const servers = proxied.map((url, i) => `  server s${i} ${hostOf(url)}`);
+    const file = written(folder, 'haproxy.cfg', [
       `global
   nbthread 1
   maxconn 4096
@@ -67,9 +61,8 @@ frontend lab
   default_backend origins
 backend origins
   balance roundrobin
-${servers.join('\n')}
-`,
-    );
+${servers.join('\n')}`,
+    ]);
     return ['-db', '-f', file];
   },
 };
@@ -82,17 +75,14 @@ export const varnish: Recipe = {
   roles: ['cache'],
   prepare(folder, ports, { cached, tuning = '' }) {
     const { hostname, port } = new URL(cached);
-    const file = join(folder, 'lab.vcl');
-    writeFileSync(
-      file,
+    const file = written(folder, 'lab.vcl', [
       `vcl 4.1;
 backend origin { .host = "${hostname}"; .port = "${port}"; }
 sub vcl_recv {
   if (req.method == "BAN") { ban("obj.status != 0"); return (synth(200)); }
 }
-${tuning}
-`,
-    );
+${tuning}`,
+    ]);
     const address = `127.0.0.1:${ports.get('cache')}`;
     return ['-F', '-j', 'none', '-n', join(folder, 'work'), '-a', address, '-f', file, '-s', 'malloc,64m'];
   },
