@@ -30,7 +30,7 @@ const NEAR = 32;
 
 export class AttemptLog {
   /** The oldest first. */
-  readonly #entries: Entry[] = [];
+  #entries: Entry[] = [];
   #sinceFailure = NEAR;
 
   /** O(1), amortized. */
@@ -44,7 +44,16 @@ export class AttemptLog {
     this.#sinceFailure = isFailure ? 0 : this.#sinceFailure + 1;
     const keys = this.#sinceFailure < NEAR ? keysOf(requested, client()) : null;
     const max = Math.max(ENTRIES_MIN, ENTRIES_PER_BACKEND * backends);
-    if (this.#entries.push({ backend, isFailure, keys }) > max) this.#entries.splice(0, max / 4);
+    if (this.#entries.push({ backend, isFailure, keys }) <= max) return;
+    // A canary with a low weight would never have enough failures in the log, so they stay while it serves nothing.
+    const serving = new Set(this.#entries.flatMap((one) => (one.isFailure ? [] : one.backend)));
+    const kept = this.#entries.splice(0, max / 4).filter((one) => !serving.has(one.backend));
+    this.#entries.unshift(...kept.slice(-NEAR));
+  }
+
+  /** O(log). */
+  forget(backend: string): void {
+    this.#entries = this.#entries.filter((one) => one.backend !== backend);
   }
 
   /** True if, from one of its failures until now, the backend was far worse than the peers that are in use. O(log). */
@@ -54,10 +63,8 @@ export class AttemptLog {
       ({ backend: id }) => known.get(id) ?? known.set(id, isPeer(id)).get(id),
     );
     const peerFailures = entries.filter((one) => one.isFailure && one.backend !== backend).length;
-    const [own, peers] = [
-      { attempts: 0, failed: 0 },
-      { attempts: 0, failed: 0 },
-    ];
+    const own = { attempts: 0, failed: 0 };
+    const peers = { ...own };
     const [served, counted] = [new Set<number>(), new Set<number>()];
     for (const { backend: id, isFailure, keys } of entries.reverse()) {
       if (id !== backend) {

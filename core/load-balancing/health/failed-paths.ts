@@ -13,7 +13,7 @@ const MANY_PATHS = 5;
 const REQUESTS_MAX = 64;
 
 /** The failures that a rule counts: those since the last success, or those of the current interval. */
-export type Span = 'streak' | 'interval';
+type Span = 'streak' | 'interval';
 
 export interface Requested {
   readonly method: string;

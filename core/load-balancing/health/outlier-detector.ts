@@ -7,7 +7,7 @@ import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
 import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
 import { AttemptLog } from './attempt-log.ts';
-import { FailedPaths, type Requested, type Span } from './failed-paths.ts';
+import { FailedPaths, type Requested } from './failed-paths.ts';
 import { FailingClients } from './failing-clients.ts';
 
 export interface OutlierParameters {
@@ -59,6 +59,7 @@ interface BackendStats {
 }
 
 const JITTER_RATIO = 0.1;
+const NO_COUNTS = { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 };
 const NO_CLIENT = () => '';
 
 export class OutlierDetector {
@@ -124,8 +125,10 @@ export class OutlierDetector {
         ? passesProbes
         : requested !== null && (isRate || this.#log.isBrokenUrl(this.#hasFallback));
       const others = this.#eligible.filter((other) => other !== found);
+      const span = cause === 'failure-ratio' || cause === 'success-rate' ? 'interval' : 'streak';
+      const isInUse = (other: string) => this.#isInUse(other, nowMs, isUsable);
       const isSpared =
-        (mayBeUrl && !this.#isToBlame(found, cause, nowMs, isUsable)) ||
+        (mayBeUrl && !this.#failedPaths.isBackendAtFault(found, span, isInUse)) ||
         this.#failingClients.isOneClient(found, others, nowMs - this.#parameters.intervalMs, passesProbes);
       const ejectedUntil = isSpared ? null : this.#ejectIfAllowed(found, nowMs, isUsable);
       detections.push({ backend: found, cause, ejectedUntil });
@@ -145,16 +148,8 @@ export class OutlierDetector {
     const cause = this.#countAndDetect(stats, outcome);
     if (cause !== null) detect(backend, cause);
     const isCompared = requested !== null && this.#isCompared(outcome, stats);
-    if (
-      isCompared &&
-      this.ejectedUntil(backend, nowMs) === null &&
-      this.#isOutlier(backend, nowMs, isUsable)
-    ) {
-      // At low traffic a backend gets its next request late. That wait is no recovery, and must not shorten its ejection.
-      const quietSince = stats.hasSucceeded ? stats.ejectedUntil : nowMs;
-      const ejectedUntil = this.#mayEject(backend, nowMs, isUsable)
-        ? this.eject(backend, nowMs, quietSince)
-        : null;
+    if (isCompared && this.#isOutlier(backend, nowMs, isUsable)) {
+      const ejectedUntil = this.#mayEject(backend, nowMs, isUsable) ? this.eject(backend, nowMs, true) : null;
       detections.push({ backend, cause: 'success-rate', ejectedUntil });
     }
     return detections;
@@ -165,20 +160,21 @@ export class OutlierDetector {
     if (this.#parameters.maxEjectedRatio === 0 || !this.#eligible.includes(backend)) return false;
     // Keeping a failing backend here would keep requests from the fallback pool.
     if (this.#hasFallback) return true;
-    return this.#eligible.some(
-      (other) => other !== backend && this.ejectedUntil(other, nowMs) === null && isUsable(other),
-    );
+    return this.#eligible.some((other) => other !== backend && this.#isInUse(other, nowMs, isUsable));
   }
 
   /**
    * Ejects the backend whatever share of the pool is ejected already, because it certainly cannot respond. Returns
    * until when. O(1).
    */
-  eject(backend: string, nowMs: number, quietSince = this.#statsOf(backend).ejectedUntil): number {
+  eject(backend: string, nowMs: number, isByComparison = false): number {
     const { intervalMs, baseEjectionMs, maxEjectionMs } = this.#parameters;
-    const stats = this.#statsOf(backend);
-    Object.assign(stats, { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
+    const stats = Object.assign(this.#statsOf(backend), NO_COUNTS);
     this.#failedPaths.clearBackend(backend);
+    // The failures of an outage, such as a restart, must not have the backend ejected again at its next error.
+    if (!isByComparison) this.#log.forget(backend);
+    // At low traffic a backend gets its next request late. That wait is no recovery, and must not shorten its ejection.
+    const quietSince = isByComparison && !stats.hasSucceeded ? nowMs : stats.ejectedUntil;
     const quietIntervals = Math.floor((nowMs - quietSince) / intervalMs);
     stats.ejections = Math.max(0, stats.ejections - quietIntervals) + 1;
     // A random extra, so that the isolates do not all return to the backend at once.
@@ -254,18 +250,6 @@ export class OutlierDetector {
     return deviation > 0 ? lowOutliers(rates, deviation) : [];
   }
 
-  #isToBlame(
-    backend: string,
-    cause: OutlierCause,
-    nowMs: number,
-    isUsable: (backend: string) => boolean,
-  ): boolean {
-    const span: Span = cause === 'failure-ratio' || cause === 'success-rate' ? 'interval' : 'streak';
-    return this.#failedPaths.isBackendAtFault(backend, span, (other) =>
-      this.#isInUse(other, nowMs, isUsable),
-    );
-  }
-
   #isInUse(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
     return this.#eligibleIds.has(backend) && this.ejectedUntil(backend, nowMs) === null && isUsable(backend);
   }
@@ -283,6 +267,7 @@ export class OutlierDetector {
   /** The comparison must not undercut a higher limit for errors in a row. */
   #isOutlier(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
     const { consecutiveGatewayErrors, consecutiveLocalErrors } = this.#parameters;
+    if (this.ejectedUntil(backend, nowMs) !== null) return false;
     const failuresMin = Math.max(consecutiveGatewayErrors, consecutiveLocalErrors);
     return this.#log.isOutlier(backend, failuresMin, (other) => this.#isInUse(other, nowMs, isUsable));
   }
@@ -290,7 +275,7 @@ export class OutlierDetector {
   /** Returns until when it is ejected, or null if it must stay. Its counts start again either way. */
   #ejectIfAllowed(backend: string, nowMs: number, isUsable: (backend: string) => boolean): number | null {
     if (this.#mayEject(backend, nowMs, isUsable)) return this.eject(backend, nowMs);
-    Object.assign(this.#statsOf(backend), { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 });
+    Object.assign(this.#statsOf(backend), NO_COUNTS);
     return null;
   }
 
@@ -305,16 +290,7 @@ export class OutlierDetector {
   #statsOf(backend: string): BackendStats {
     let stats = this.#stats.get(backend);
     if (!stats) {
-      stats = {
-        gatewayErrors: 0,
-        localErrors: 0,
-        requests: 0,
-        failures: 0,
-        ejections: 0,
-        ejectedAt: 0,
-        ejectedUntil: 0,
-        hasSucceeded: false,
-      };
+      stats = { ...NO_COUNTS, ejections: 0, ejectedAt: 0, ejectedUntil: 0, hasSucceeded: false };
       this.#stats.set(backend, stats);
     }
     return stats;

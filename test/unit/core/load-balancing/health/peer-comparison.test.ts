@@ -12,6 +12,8 @@ interface Site {
   readonly clientOf?: (n: number) => string;
   /** Default: round robin. */
   readonly hashBy?: 'url' | 'client';
+  /** The first backend gets only every nth request. */
+  readonly canaryEvery?: number;
   readonly backends?: number;
   readonly requests?: number;
   readonly gapMs?: number;
@@ -36,10 +38,12 @@ function play(site: Site) {
   const detector = new OutlierDetector(parameters, random);
   detector.reconfigure(parameters, ids, ids, site.hasFallback);
   const ejected = new Set<string>();
-  let [failures, failuresUntilEjection] = [0, 0];
+  let [failures, failuresUntilEjection, ejections] = [0, 0, 0];
   for (let n = 0; n < requests; n++) {
     const [url, client] = [urlOf(n, random.next()), clientOf(n)];
-    const usable = ids.filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
+    const usable = ids
+      .slice(n % (site.canaryEvery ?? 1) === 0 ? 0 : 1)
+      .filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
     const backend = usable[(site.hashBy ? hashKey({ url, client }[site.hashBy]) >>> 0 : n) % usable.length];
     if (backend === undefined) continue;
     const status = statusOf(backend, url, client, random.next());
@@ -59,9 +63,12 @@ function play(site: Site) {
       () => client,
       site.hasProbes ?? true,
     ))
-      if (one.ejectedUntil !== null) ejected.add(one.backend);
+      if (one.ejectedUntil !== null) {
+        ejected.add(one.backend);
+        ejections++;
+      }
   }
-  return { ejected: [...ejected].sort(), failures, failuresUntilEjection };
+  return { ejected: [...ejected].sort(), failures, failuresUntilEjection, ejections };
 }
 
 const firstIsBroken: Site['statusOf'] = (backend) => (backend === 'b0' ? 500 : 200);
@@ -73,6 +80,7 @@ describe('a backend that answers 500', () => {
     ['without probes', { hasProbes: false }],
     ['with one peer', { backends: 2 }],
     ['among 100', { backends: 100, requests: 1_000 }],
+    ['as a canary with little traffic', { canaryEvery: 300, requests: 3_000 }],
     ['for one URL and one client', { urlOf: () => '/', clientOf: () => 'monitor' }],
     ['for URLs that differ in an id', { urlOf: (n) => `/orders/${n}` }],
     ['for URLs that differ in the query', { urlOf: (n) => `/?p=${n}` }],
@@ -150,6 +158,24 @@ describe('no backend is ejected', () => {
   it.each([0.01, 0.05, 0.3])('by chance, if all fail %f of their requests', (ratio) => {
     const statusOf: Site['statusOf'] = (_, __, ___, chance) => (chance < ratio ? 500 : 200);
     expect(play({ statusOf, requests: 1_500 / ratio / 3, gapMs: 1 }).ejected).toEqual([]);
+  });
+
+  it('that fails less than a tenth of its requests', () => {
+    const ejectedAt = (every: number) => {
+      let n = 0;
+      const statusOf = (backend: string) => (backend === 'b0' && ++n % every === 0 ? 500 : 200);
+      return play({ statusOf, requests: 3_000 }).ejected;
+    };
+    expect([ejectedAt(14), ejectedAt(5)]).toEqual([[], ['b0']]);
+  });
+
+  it('again for a single error after its restart', () => {
+    let n = 0;
+    const statusOf = (backend: string) => {
+      if (backend !== 'b0') return 200;
+      return ++n <= 5 ? 503 : n === 10 ? 500 : 200;
+    };
+    expect(play({ statusOf })).toMatchObject({ failures: 6, ejections: 1 });
   });
 
   it('unless they all fail without probes, serve nothing else, and have a fallback pool', () => {
