@@ -50,7 +50,7 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
   for (const [name, pool] of Object.entries(config.pools)) {
     const seen = Object.hasOwn(pools, name) ? (pools[name]?.backends ?? {}) : {};
     const inRotation = pool.backends.filter(isInRotation);
-    const attempts = new PoolAttempts(name, pool, inputs.stats.type === 'known' ? inputs.stats.value : {});
+    const attempts = new PoolAttempts(name, config, inputs.stats.type === 'known' ? inputs.stats.value : {});
     const faults = inRotation.flatMap((backend) => {
       const backendHealth = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
       const fault = faultOf(name, pool, backend, backendHealth, inputs);
@@ -127,11 +127,8 @@ function outlierFault(
   { events, nowMs }: StatusInputs,
 ): BackendFault | null {
   // A backend that is down or too slow has a more exact message.
-  if (
-    fault &&
-    (isError(fault) || (fault.type === 'down' ? fault.event : fault.type === 'ejected' && fault.isSlow))
-  )
-    return null;
+  if (fault && isError(fault)) return null;
+  if (fault?.type === 'down' ? fault.event : fault?.type === 'ejected' && fault.isSlow) return null;
   if (attempts.hasRecovered(backend.id, nowMs)) return null;
   const subject = `${pool}/${backend.id}`;
   const latest = (type: EventType, matches: (detail: ReturnType<typeof detailOf>) => boolean) =>
@@ -147,7 +144,8 @@ function outlierFault(
     'backend-ejected',
     ({ cause, until }) => cause === 'success-rate' && until > nowMs - RECENT_MS,
   );
-  if (compared === null && event === null) return null;
+  // Round robin can send all the bad requests of a regular client to one backend. Once that is ejected, its peers fail them.
+  if (compared === null && (event === null || attempts.arePeersFailing(backend.id, event.at))) return null;
   const type = fault?.type ?? 'failing';
   const counts = compared
     ? `: ${compared.own.failed} of ${compared.own.attempts} requests failed, against ${compared.peers.failed} of ${compared.peers.attempts}`

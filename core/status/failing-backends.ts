@@ -1,6 +1,6 @@
 // Finds the backends of a pool that fail far more often than their peers, from the attempts of all isolates. Each isolate
 // may see too few of them to eject a backend, and an ejection ends while the backend still fails.
-import type { Pool } from '../config/schema/schema.ts';
+import type { Config, Pool } from '../config/schema/schema.ts';
 import { HASHING } from '../config/schema/strategy-types.ts';
 import { type Attempts, isFarWorse } from '../load-balancing/health/far-worse.ts';
 import type { StatsSeen } from './status-inputs.ts';
@@ -25,16 +25,23 @@ export class PoolAttempts {
   /** The newest first. */
   readonly #tens: { readonly at: number; readonly byId: Map<string, Attempts>; readonly all: Attempts }[];
   readonly #isSticky: boolean;
-  /** The most failures of a URL that fails nearly always, and so on every backend. */
+  /** The most failures of a URL of the pool that fails nearly always, and so on every backend. */
   readonly #ofBrokenUrl: number;
 
-  constructor(name: string, { strategy, affinity }: Pool, { tens = [], failing = [] }: Partial<StatsSeen>) {
+  constructor(name: string, { pools, routes }: Config, { tens = [], failing = [] }: Partial<StatsSeen>) {
+    const { strategy, affinity } = pools[name] as Pool;
     this.#tens = tens.toReversed().map(({ second, backends }) => {
       const byId = new Map(Object.entries((Object.hasOwn(backends, name) && backends[name]) || {}));
       return { at: 1_000 * second, byId, all: [...byId.values()].reduce((a, b) => plus(a, b), NONE) };
     });
     this.#isSticky = affinity.type !== 'none' || HASHING.includes(strategy.type);
-    const broken = failing.filter(({ url, failed, requests }) => url !== null && failed >= 0.9 * requests);
+    const isReached = (id: string) => {
+      const { pool = '', split = [] } = routes.find((route) => route.id === id) ?? {};
+      return [pool, pools[pool]?.fallbackPool, ...split.map((part) => part.pool)].includes(name);
+    };
+    const broken = failing.filter(
+      (one) => one.url && one.failed >= 0.9 * one.requests && isReached(one.route),
+    );
     this.#ofBrokenUrl = Math.max(0, ...broken.map(({ failed }) => failed));
   }
 
@@ -47,6 +54,14 @@ export class PoolAttempts {
       hasServed ||= attempts > 0;
     }
     return true;
+  }
+
+  /** True if the peers have failed a tenth of their requests since about then. */
+  arePeersFailing(id: string, sinceMs: number): boolean {
+    const { attempts, failed } = this.#tens
+      .filter(({ at }) => at + 10_000 > sinceMs)
+      .reduce((sum, { byId, all }) => plus(plus(sum, all), byId.get(id) ?? NONE, -1), NONE);
+    return failed > 0.1 * attempts;
   }
 
   /** The longest period after `afterMs` in which the backend was far worse than its peers; null if there is none. */

@@ -546,6 +546,25 @@ describe('a backend that fails far more often than its peers', () => {
     expect(named({ tens: tensOf() }, { events })).toEqual([]);
   });
 
+  it('is named in spite of a broken URL of another pool', () => {
+    const failing = [{ route: 'api', url: '/pay', requests: 60, failed: 60, since: NOW }];
+    const pools = poolsOf({
+      pools: { web: { backends }, api: { backends } },
+      routes: [
+        { id: 'api', match: { paths: ['/pay'] }, pool: 'api' },
+        { id: 'all', pool: 'web' },
+      ],
+    });
+    expect(named({ tens: tensOf(), failing }, { pools })).toEqual(['web/a']);
+  });
+
+  it('is not named for an ejection after which its peers fail alike', () => {
+    const detail = { cause: 'success-rate', until: NOW + 1_000 };
+    const events = known([event(1, 'backend-ejected', 'web/a', detail, NOW - 25_000)]);
+    const namedIf = (peersFailed: number) => named({ tens: tensOf(0, peersFailed).slice(-2) }, { events });
+    expect([namedIf(0), namedIf(1)]).toEqual([['web/a'], []]);
+  });
+
   it('needs an ejection, or no success at all, if requests are hashed', () => {
     const tens = [...tensOf(), ...tensOf(), served];
     const events = known([
