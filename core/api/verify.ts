@@ -17,7 +17,7 @@ const deploymentSchema = z.object({
     .array(
       z.object({
         name: z.string(),
-        isUsed: z.boolean().describe('Whether a route can send it requests.'),
+        isUsed: z.boolean().describe('Whether responses can depend on it, as they do not on a mirror.'),
         isAuth: z.boolean().describe('Whether it has the service of a `forwardAuth`.'),
         hasDiscovery: z.boolean(),
         inRotation: z.array(z.string()).describe('The backends that take new requests.'),

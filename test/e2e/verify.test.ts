@@ -278,6 +278,20 @@ describe('a backend', () => {
     });
   });
 
+  it('passes if it answers "/" with 500, but no route sends it that path', async () => {
+    const [, b] = product.origins;
+    b?.reset();
+    b?.script({ on: '/', answer: '500' }, { answer: '200' });
+    const pool = { backends: [{ id: 'b', url: b?.url ?? '' }], health: { path: '/up' } };
+    const routes = [
+      { id: 'api', match: { paths: ['/api/*'] }, pool: 'api' },
+      { id: 'app', match: { paths: ['/app/*'] }, pool: 'app', request: { stripPathPrefix: '/app' } },
+    ];
+    await withConfig({ ...configWith([]), pools: { api: pool, app: pool }, routes }, async () => {
+      expect((await verify()).failed).toEqual(['backend app/b', 'pool app']);
+    });
+  });
+
   it('gets the path of its health check and its Host header', async () => {
     const [a] = product.origins;
     const config = configWith([{ id: 'a', url: `${a?.url}/base`, hostHeader: 'shop.test' }]);
@@ -309,11 +323,16 @@ describe('the site', () => {
       web: { backends: [{ ...backendA(), state: 'disabled' as const }], fallbackPool: 'spare' },
       spare: { backends: [] },
       unused: { backends: [] },
+      canary: { backends: [] },
+      shadow: { backends: [] },
     };
-    await withConfig({ ...configWith([]), pools }, async () => {
+    const routes = [
+      { id: 'all', pool: 'web', split: [{ pool: 'canary', weight: 5 }], mirror: { pool: 'shadow' } },
+    ];
+    await withConfig({ ...configWith([]), pools, routes }, async () => {
       const { failed, notChecked } = await verify();
-      expect(failed).toEqual(['pool web', 'pool spare', 'status']);
-      expect(notChecked).toContain('pool unused');
+      expect(failed).toEqual(['pool web', 'pool spare', 'pool canary', 'status']);
+      expect(notChecked).toEqual(expect.arrayContaining(['pool unused', 'pool shadow']));
     });
   });
 

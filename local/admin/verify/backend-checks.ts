@@ -16,27 +16,20 @@ type Pool = NonNullable<VerifiedDeployment['pools']>[number];
 const LOOKUP_PAUSES_MS = [250, 1_000, 2_000, 5_000];
 
 export function backendChecks(session: RunSession, { backends, pools = [] }: VerifiedDeployment): Check[] {
-  const isAuth = ({ pool }: Backend) => pools.some((one) => one.name === pool && one.isAuth);
-  const run = () => Promise.reject(new NotChecked('the configuration has no backends'));
-  const ofBackends: Check[] =
-    backends.length > 0
-      ? backends.flatMap((backend) => checksOf(session, backend, isAuth(backend)))
-      : ['backend', 'cache-behind'].map((name) => ({
-          name,
-          remedy: 'add a pool with `roundel config put`',
-          run,
-        }));
-  const bySubject = new Map(
-    ofBackends.filter(({ name }) => name === 'backend').map((one) => [one.subject, one]),
+  const ofBackends = backends.flatMap((backend) =>
+    checksOf(session, backend, pools.find(({ name }) => name === backend.pool)?.isAuth),
   );
+  const run = () => Promise.reject(new NotChecked('the configuration has no backends'));
+  const remedy = 'add a pool with `roundel config put`';
+  const inRotationOf = ({ name: pool, inRotation }: Pool) => {
+    const subjects = new Set<unknown>(inRotation.map((id) => `${pool}/${id}`));
+    return ofBackends.filter(({ name, subject }) => name === 'backend' && subjects.has(subject));
+  };
   return [
-    ...ofBackends,
-    ...pools.map((pool) =>
-      poolCheck(
-        pool,
-        pool.inRotation.flatMap((id) => bySubject.get(`${pool.name}/${id}`) ?? []),
-      ),
-    ),
+    ...(backends.length > 0
+      ? ofBackends
+      : ['backend', 'cache-behind'].map((name) => ({ name, remedy, run }))),
+    ...pools.map((pool) => poolCheck(pool, inRotationOf(pool))),
     ...pools.filter(({ hasDiscovery }) => hasDiscovery).map(({ name }) => discoveryCheck(session, name)),
   ];
 }
@@ -51,7 +44,7 @@ function poolCheck({ name, isUsed }: Pool, backends: readonly Check[]): Check {
       const results = await inParallel(backends, 1, resultOf);
       const working = results.filter(({ result }) => result === 'pass').length;
       if (working > 0) return `${working} of ${counted(backends.length, 'backend')} in rotation passed`;
-      if (!isUsed) throw new NotChecked('no route uses it, and it has no working backend');
+      if (!isUsed) throw new NotChecked('no response depends on it, and it has no working backend');
       if (results.some(({ result }) => result === 'not-checked'))
         throw new NotChecked('its backends were not checked');
       throw new Fault('it has no working backend that takes new requests');
@@ -73,22 +66,15 @@ function discoveryCheck(session: RunSession, pool: string): Check {
     async run() {
       const { discovery, found } = await session.eventually(LOOKUP_PAUSES_MS, lookups);
       const problem = lookupProblem(discovery, found > 0);
-      if (
-        discovery.lastError !== null ||
-        discovery.emptySince !== null ||
-        discovery.skipped.includes(OVERFLOW)
-      )
-        throw new Fault(problem);
+      const { lastError, emptySince, skipped } = discovery;
+      if (lastError !== null || emptySince !== null || skipped.includes(OVERFLOW)) throw new Fault(problem);
       return `the last lookup found ${counted(found, 'backend')}${problem && `; ${problem}`}`;
     },
   };
 }
 
-function checksOf(
-  session: RunSession,
-  { pool, id, isDisabled, isUnhealthy }: Backend,
-  isAuth: boolean,
-): Check[] {
+function checksOf(session: RunSession, backend: Backend, isAuth = false): Check[] {
+  const { pool, id, isDisabled, isUnhealthy } = backend;
   const subject = `${pool}/${id}`;
   const path = `/v1/verify/${session.id}/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}`;
   let tested: Promise<BackendTest> | null = null;
@@ -123,9 +109,8 @@ function checksOf(
         const failed = responses.find(({ status }) => status === null || status >= 500);
         if (failed) {
           const { accept, status, error } = failed;
-          throw new Fault(
-            `GET ${failed.path ?? path} with Accept: ${accept}: ${error ?? `status ${status}`}`,
-          );
+          const found = `GET ${failed.path ?? path} with Accept: ${accept}: ${error ?? `status ${status}`}`;
+          throw new Fault(found, status === 500 ? "look for the error in the backend's log" : undefined);
         }
         if (isUnhealthy)
           throw new Fault('it responds, but fails its health check', 'run `roundel health` to see why');

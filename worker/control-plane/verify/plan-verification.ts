@@ -117,8 +117,8 @@ function deploymentOf({ config, health, shardMap }: EdgeSnapshot, run: string): 
 
 function poolsOf({ pools, routes }: Config): VerifiedDeployment['pools'] {
   const used = new Set(
-    routes.flatMap(({ pool, split = [], mirror, forwardAuth }) => [
-      ...[pool, mirror?.pool, forwardAuth?.pool],
+    routes.flatMap(({ pool, split = [], forwardAuth }) => [
+      ...[pool, forwardAuth?.pool],
       ...split.map((part) => (part.weight > 0 ? part.pool : undefined)),
     ]),
   );

@@ -2,7 +2,7 @@
 // reports whether it responds and whether a cache answered instead. The requests count for neither its health status
 // nor the metrics.
 import type { BackendTest } from '../../../core/api/verify.ts';
-import { isPattern } from '../../../core/glob.ts';
+import { anyGlob, isPattern } from '../../../core/glob.ts';
 import { hasDirective, parseCacheControl } from '../../../core/http/caching/cache-control.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
@@ -113,11 +113,9 @@ function destinationOf({ request, snapshot, pool, backend }: TestTarget) {
     typeof health?.path === 'string' && health.port === undefined && ['GET', 'HEAD'].includes(health.method)
       ? backend.basePath + health.path
       : root;
-  return {
-    path,
-    page: routes.length > 0 && path !== root ? root : null,
-    host: named ?? new URL(request.url).host,
-  };
+  // An API that gets only "/api/*" may well answer "/" with an error.
+  const isServed = routes.some((route) => anyGlob(route.match.paths)(`${route.request.stripPathPrefix}/`));
+  return { path, page: isServed && path !== root ? root : null, host: named ?? new URL(request.url).host };
 }
 
 async function get(tested: TestTarget, host: string, target: string, accept: string): Promise<Result> {
