@@ -5,6 +5,7 @@ import { linkTo } from '../browser/route.ts';
 import { bytes, formatInteger } from '../words/numbers.ts';
 import { replicaColumns } from './replica-columns.ts';
 import { Sign } from './sign.tsx';
+import { type Column, Table } from './table.tsx';
 
 export interface ShardTableProps {
   readonly shards: readonly Shard[];
@@ -20,50 +21,33 @@ export const hasProblem = ({ refusesWrites, members }: Shard): boolean =>
     members.some((replica) => replicaLabelOf(replica).isProblem));
 
 export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = null }: ShardTableProps) {
-  const columns = replicaColumns(shards, isSingleHost);
+  const ofReplicas = replicaColumns(shards, isSingleHost).map(
+    ({ title, replicasOf }): Column<Shard> => [
+      title,
+      (shard) => replicasOf(shard).map((replica) => <ReplicaStateLabel key={replica.id} replica={replica} />),
+      '',
+    ],
+  );
+  const lag = <span title="Replication lag in operations">Lag</span>;
   return (
     <div class="replicas">
-      <table>
-        <thead>
-          <tr>
-            <th>Shard</th>
-            <th>Stores</th>
-            {columns.map(({ title }) => (
-              <th key={title}>{title}</th>
-            ))}
-            <th class="num wide" title="Replication lag in operations">
-              Lag
-            </th>
-            {isDetailed && <th class="num wide">Entries</th>}
-            <th class="num wide">Size</th>
-          </tr>
-        </thead>
-        <tbody>
-          {shards.map((shard) => (
-            <tr
-              key={shard.id}
-              class={`${hasProblem(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
-            >
-              <th scope="row">
-                {isDetailed ? <a href={linkTo('shards', shard.id)}>{shard.id}</a> : shard.id}
-              </th>
-              <td class="soft">
-                {shard.holds === 'pairs' ? 'data' : shard.holds === 'responses' ? 'cache' : 'both'}
-              </td>
-              {columns.map(({ title, replicasOf }) => (
-                <td key={title}>
-                  {replicasOf(shard).map((replica) => (
-                    <ReplicaStateLabel key={replica.id} replica={replica} />
-                  ))}
-                </td>
-              ))}
-              <td class="num wide soft">{formatInteger(lagOf(shard))}</td>
-              {isDetailed && <td class="num wide">{formatInteger(shard.entries)}</td>}
-              <td class="num wide">{bytes(shard.bytes)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table
+        rows={shards}
+        keyOf={({ id }) => id}
+        classOf={(shard) => `${hasProblem(shard) ? 'strong' : ''} ${shard.id === chosen ? 'on' : ''}`}
+        columns={[
+          ['Shard', ({ id }) => (isDetailed ? <a href={linkTo('shards', id)}>{id}</a> : id), ''],
+          [
+            'Stores',
+            ({ holds }) => (holds === 'pairs' ? 'data' : holds === 'responses' ? 'cache' : 'both'),
+            'soft',
+          ],
+          ...ofReplicas,
+          [lag, (shard) => formatInteger(lagOf(shard)), 'num wide soft'],
+          isDetailed && ['Entries', (shard) => formatInteger(shard.entries), 'num wide'],
+          ['Size', (shard) => bytes(shard.bytes), 'num wide'],
+        ]}
+      />
     </div>
   );
 }

@@ -1,11 +1,13 @@
 // The Cache view: cache outcomes, the most requested URLs and tags, hit ratios by route, why responses are not cached,
 // and purging.
+
 import { useMemo, useState } from 'preact/hooks';
 import { shards, stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { RouteName } from '../../parts/route-name.tsx';
 import { Section } from '../../parts/section.tsx';
 import { Since } from '../../parts/since.tsx';
+import { Table } from '../../parts/table.tsx';
 import { Plot } from '../../plots/plot.tsx';
 import { scaleOf, seriesOf } from '../../plots/series.ts';
 import { bytes, compact, count, formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
@@ -96,36 +98,19 @@ function Outcomes() {
 function Routes() {
   const { value } = useFeed(stats);
   const routes = Object.entries(value?.totals.routes ?? {}).sort(([, a], [, b]) => b.requests - a.requests);
+  const noCache = <span class="soft">no cache</span>;
   return (
     <Section title="Routes" note={<Since at={value?.since} />} isLoading={value === null}>
-      {routes.length === 0 ? (
-        <p class="soft">No requests yet.</p>
-      ) : (
-        <table>
-          <thead>
-            <tr>
-              <th>Route</th>
-              <th class="num">Requests</th>
-              <th class="num">Hit ratio</th>
-              <th class="num">Not cacheable</th>
-            </tr>
-          </thead>
-          <tbody>
-            {routes.map(([route, counts]) => (
-              <tr key={route}>
-                <th scope="row" class="free">
-                  <RouteName route={route} />
-                </th>
-                <td class="num">{formatInteger(counts.requests)}</td>
-                <td class="num">
-                  {hitRatio(counts) === null ? <span class="soft">no cache</span> : percent(hitRatio(counts))}
-                </td>
-                <td class="num">{percent(notCacheableRatio(counts))}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      {routes.length === 0 && <p class="soft">No requests yet.</p>}
+      <Table
+        rows={routes}
+        columns={[
+          ['Route', ([route]) => <RouteName route={route} />, 'free'],
+          ['Requests', ([, counts]) => formatInteger(counts.requests)],
+          ['Hit ratio', ([, counts]) => (hitRatio(counts) === null ? noCache : percent(hitRatio(counts)))],
+          ['Not cacheable', ([, counts]) => percent(notCacheableRatio(counts))],
+        ]}
+      />
     </Section>
   );
 }

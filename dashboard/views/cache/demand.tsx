@@ -6,6 +6,7 @@ import { cacheUse } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { Since } from '../../parts/since.tsx';
+import { cutName, Table } from '../../parts/table.tsx';
 import { UrlLink } from '../../parts/url-link.tsx';
 import { percent } from '../../words/numbers.ts';
 import { sharedOrigin, urlHeading } from '../../words/urls.ts';
@@ -53,11 +54,7 @@ export function TopTags({ onPurge }: DemandProps) {
       <DemandTable
         head="Tag"
         rows={tags.map((one) => ({ ...one, name: one.tag }))}
-        labelOf={(tag) => (
-          <span class="cut" title={plain(tag)}>
-            {plain(tag)}
-          </span>
-        )}
+        labelOf={(tag) => cutName(plain(tag))}
         onPurge={onPurge && ((text) => onPurge({ selector: 'tags', text }))}
       />
     </Section>
@@ -72,50 +69,26 @@ interface DemandTableProps {
 }
 
 function DemandTable({ head, rows, labelOf, onPurge }: DemandTableProps) {
-  if (rows.length === 0) return null;
+  const requestsOf = (row: DemandRow) => (
+    <span title={row.missedMax > 0 ? `at most ${row.missedMax} more` : undefined}>{requestsText(row)}</span>
+  );
+  const purgeOf = ({ name }: DemandRow) =>
+    !isTruncated(name) && (
+      <button type="button" class="plain" aria-label={`Purge ${plain(name)}`} onClick={() => onPurge?.(name)}>
+        Purge
+      </button>
+    );
+  const purge = <span class="hide">Purge</span>;
   return (
-    <table>
-      <thead>
-        <tr>
-          <th class="free">
-            <span class="cut">{head}</span>
-          </th>
-          <th class="num">Requests</th>
-          <th class="num">Hit ratio</th>
-          {onPurge !== null && (
-            <th>
-              <span class="hide">Purge</span>
-            </th>
-          )}
-        </tr>
-      </thead>
-      <tbody>
-        {rows.map((row) => (
-          <tr key={row.name}>
-            <th scope="row" class="free">
-              {labelOf(row.name)}
-            </th>
-            <td class="num" title={row.missedMax > 0 ? `at most ${row.missedMax} more` : undefined}>
-              {requestsText(row)}
-            </td>
-            <td class="num">{percent(row.hits / row.requests)}</td>
-            {onPurge !== null && (
-              <td class="num">
-                {!isTruncated(row.name) && (
-                  <button
-                    type="button"
-                    class="plain"
-                    aria-label={`Purge ${plain(row.name)}`}
-                    onClick={() => onPurge(row.name)}
-                  >
-                    Purge
-                  </button>
-                )}
-              </td>
-            )}
-          </tr>
-        ))}
-      </tbody>
-    </table>
+    <Table
+      rows={rows}
+      keyOf={({ name }) => name}
+      columns={[
+        [head, ({ name }) => labelOf(name), 'free'],
+        ['Requests', requestsOf],
+        ['Hit ratio', (row) => percent(row.hits / row.requests)],
+        onPurge && [purge, purgeOf],
+      ]}
+    />
   );
 }

@@ -1,9 +1,11 @@
 // The Data view's paginated list of the keys in a namespace or in one of its key groups, with a prefix filter.
+
 import { useState } from 'preact/hooks';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Failure, Loading, Section } from '../../parts/section.tsx';
+import { cutName, Table } from '../../parts/table.tsx';
 import { bytes, count } from '../../words/numbers.ts';
 import { type Scope, scopeText } from './scope.ts';
 import { usePages } from './use-pages.ts';
@@ -53,28 +55,15 @@ export function Keys({ scope, chosen, round }: KeysProps) {
           {search.prefix === '' ? 'No keys.' : `No key starts with “${plain(search.prefix)}”.`}
         </p>
       )}
-      {items !== null && items.length > 0 && (
-        <table>
-          <thead>
-            <tr>
-              <th>Key</th>
-              <th class="num">Size</th>
-            </tr>
-          </thead>
-          <tbody>
-            {items.map((one) => (
-              <tr key={one.key} class={one.key === chosen ? 'on' : ''}>
-                <th scope="row" class="free">
-                  <a class="cut code" href={linkTo('data', scopeText(scope), one.key)} title={plain(one.key)}>
-                    {plain(one.key)}
-                  </a>
-                </th>
-                <td class="num">{bytes(one.bytes)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      <Table
+        rows={items ?? []}
+        keyOf={({ key }) => key}
+        classOf={({ key }) => (key === chosen ? 'on' : '')}
+        columns={[
+          ['Key', ({ key }) => cutName(plain(key), linkTo('data', scopeText(scope), key), 'code'), 'free'],
+          ['Size', (one) => bytes(one.bytes)],
+        ]}
+      />
       {more !== null && (
         <button type="button" class="plain" disabled={action.isBlocked} onClick={more}>
           More keys

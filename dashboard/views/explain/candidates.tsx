@@ -1,11 +1,13 @@
 // The Explain view's table of the backends that the load-balancing strategy considered for a request, in its order. For
 // a large pool it starts with only the first ones and those that would be tried.
+
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
 import { config } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { cutName, Table } from '../../parts/table.tsx';
 import { ownValue } from '../../plots/series.ts';
 import { count } from '../../words/numbers.ts';
 import { termOf } from '../../words/term-of.ts';
@@ -36,45 +38,30 @@ export function Candidates({ explained }: { readonly explained: Explained | Expl
   ]
     .filter(Boolean)
     .join(', ');
+  const nameOf = ({ backend, isDiscovered }: ExplainedCandidate) => [
+    cutName(backend, linkTo('pools', explained.pool ?? '', backend)),
+    isDiscovered && <span class="soft"> discovered</span>,
+  ];
+  const reasonOf = (candidate: ExplainedCandidate) => {
+    const reason = termOf(CANDIDATE_REASONS, candidate.reason);
+    if (candidate.backend === chosen) return <b>chosen, {reason}</b>;
+    return [reason, isTried(candidate) && <span class="soft">, used for another attempt</span>];
+  };
   return (
     <Section title="Candidates" note={note}>
       {candidates.length + omitted > SHOWN && <p class="summary">{candidateSummary(candidates, omitted)}</p>}
-      <table>
-        <thead>
-          <tr>
-            <th>Order</th>
-            <th>Backend</th>
-            <th>Eligible</th>
-            {measure && <th class="num wide">{measure.title}</th>}
-            <th>Reason</th>
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((candidate) => {
-            const { backend, order, accepted, score } = candidate;
-            const reason = termOf(CANDIDATE_REASONS, candidate.reason);
-            return (
-              <tr key={backend} class={backend === chosen ? 'strong' : ''}>
-                <td>{order}</td>
-                <th scope="row" class="named">
-                  <a class="cut" href={linkTo('pools', explained.pool ?? '', backend)} title={backend}>
-                    {backend}
-                  </a>
-                  {candidate.isDiscovered && <span class="soft"> discovered</span>}
-                </th>
-                <td>{accepted ? 'yes' : <span class="bad">no</span>}</td>
-                {measure && <td class="num wide">{measure.format(score)}</td>}
-                <td>
-                  {backend === chosen ? <b>chosen, {reason}</b> : reason}
-                  {backend !== chosen && isTried(candidate) && (
-                    <span class="soft">, used for another attempt</span>
-                  )}
-                </td>
-              </tr>
-            );
-          })}
-        </tbody>
-      </table>
+      <Table
+        rows={shown}
+        nameAt={1}
+        classOf={({ backend }) => (backend === chosen ? 'strong' : '')}
+        columns={[
+          ['Order', ({ order }) => order, ''],
+          ['Backend', nameOf, 'named'],
+          ['Eligible', ({ accepted }) => (accepted ? 'yes' : <span class="bad">no</span>), ''],
+          measure && [measure.title, ({ score }) => measure.format(score), 'num wide'],
+          ['Reason', reasonOf, ''],
+        ]}
+      />
       {showAll}
       {measure && (
         <p class="soft small wide after">

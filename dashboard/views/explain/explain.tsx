@@ -1,5 +1,6 @@
 // The Explain view: the user describes a request, and the edge reports where it would go and why, without contacting
 // any backend. It also shows the recorded explanations of real requests.
+
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
@@ -9,6 +10,7 @@ import { api } from '../../api/call.ts';
 import { ExplainedNotCached } from '../../parts/not-cached.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { cutName, Table } from '../../parts/table.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { lacksValues, VALUES_MISSING } from '../../words/urls.ts';
 import { isTruncated } from '../cache/demand-text.ts';
@@ -157,26 +159,13 @@ function PassedOver({ explained }: { readonly explained: Explained }) {
   const { shown, showAll } = useShown(passedOverRows(explained), ROUTES_SHOWN, 'routes');
   return (
     <Section title="Routes skipped">
-      <table>
-        <thead>
-          <tr>
-            <th>Route</th>
-            <th>Reason</th>
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map(([route, because]) => (
-            <tr key={route}>
-              <th scope="row" class="named">
-                <span class="cut" title={plain(route)}>
-                  {plain(route)}
-                </span>
-              </th>
-              <td>{plain(mismatchText(because))}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table
+        rows={shown}
+        columns={[
+          ['Route', ([route]) => cutName(plain(route)), 'named'],
+          ['Reason', ([, because]) => plain(mismatchText(because)), ''],
+        ]}
+      />
       {showAll}
     </Section>
   );

@@ -1,5 +1,6 @@
 // The Explain view's list of real requests whose handling the edge recorded: those that carried an explain token, and
 // samples from routes that enable sampling. It also creates such tokens, and shows a request's attempts.
+
 import { useState } from 'preact/hooks';
 import type { ExplainToken, Explanation } from '../../../core/api/explain.ts';
 import { plain } from '../../../core/text/plain-text.ts';
@@ -8,6 +9,7 @@ import { explanations } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { Table } from '../../parts/table.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { termOf } from '../../words/term-of.ts';
@@ -26,44 +28,28 @@ export function LiveRequests({ chosen, onChoose }: LiveRequestsProps) {
   const { value, error } = useFeed(explanations);
   const nowMs = useNow();
   const { shown, showAll } = useShown(value ?? [], SHOWN, 'requests');
+  const requestOf = (one: Explanation) => (
+    <button type="button" class="plain cut code" title={plain(one.request.url)} onClick={() => onChoose(one)}>
+      {one.request.method} {plain(one.request.url)}
+    </button>
+  );
   return (
     <Section title="Live requests" note="explained while they were served" error={error}>
       <Token />
-      {shown.length > 0 && (
-        <table>
-          <thead>
-            <tr>
-              <th>Time</th>
-              <th>Request</th>
-              <th class="num">Status</th>
-              <th class="wide">Backend</th>
-              <th class="num wide">Attempts</th>
-              <th class="num">ms</th>
-            </tr>
-          </thead>
-          <tbody>
-            {shown.map((one) => (
-              <tr key={one.id} class={one.id === chosen ? 'on' : ''}>
-                <td class="whole">{clock.moment(one.at, nowMs)}</td>
-                <th scope="row" class="free">
-                  <button
-                    type="button"
-                    class="plain cut code"
-                    title={plain(one.request.url)}
-                    onClick={() => onChoose(one)}
-                  >
-                    {one.request.method} {plain(one.request.url)}
-                  </button>
-                </th>
-                <td class={`num ${one.status >= 500 ? 'bad' : ''}`}>{one.status}</td>
-                <td class="wide">{one.attempts.at(-1)?.backend ?? 'none'}</td>
-                <td class="num wide">{one.attempts.length}</td>
-                <td class="num">{formatDecimal(one.tookMs)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      <Table
+        rows={shown}
+        nameAt={1}
+        keyOf={({ id }) => id}
+        classOf={({ id }) => (id === chosen ? 'on' : '')}
+        columns={[
+          ['Time', ({ at }) => clock.moment(at, nowMs), 'whole'],
+          ['Request', requestOf, 'free'],
+          ['Status', ({ status }) => <span class={status >= 500 ? 'bad' : ''}>{status}</span>],
+          ['Backend', ({ attempts }) => attempts.at(-1)?.backend ?? 'none', 'wide'],
+          ['Attempts', ({ attempts }) => attempts.length, 'num wide'],
+          ['ms', ({ tookMs }) => formatDecimal(tookMs)],
+        ]}
+      />
       {showAll}
     </Section>
   );
@@ -103,28 +89,16 @@ export function Attempts({
       title="Attempts"
       note={`the client got ${status} after ${formatDecimal(tookMs)}${NARROW_SPACE}ms`}
     >
-      <table>
-        <thead>
-          <tr>
-            <th>Backend</th>
-            <th>Kind</th>
-            <th>Outcome</th>
-            <th class="num">ms</th>
-            <th>Then</th>
-          </tr>
-        </thead>
-        <tbody>
-          {attempts.map((attempt) => (
-            <tr key={`${attempt.startedAt} ${attempt.backend} ${attempt.kind}`}>
-              <th scope="row">{attempt.backend}</th>
-              <td>{termOf(ATTEMPT_KINDS, attempt.kind)}</td>
-              <td>{outcomeText(attempt)}</td>
-              <td class="num">{attempt.endedAt - attempt.startedAt}</td>
-              <td>{nextStepText(attempt)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table
+        rows={attempts}
+        columns={[
+          ['Backend', ({ backend }) => backend, ''],
+          ['Kind', ({ kind }) => termOf(ATTEMPT_KINDS, kind), ''],
+          ['Outcome', outcomeText, ''],
+          ['ms', ({ startedAt, endedAt }) => endedAt - startedAt],
+          ['Then', nextStepText, ''],
+        ]}
+      />
     </Section>
   );
 }

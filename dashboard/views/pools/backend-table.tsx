@@ -1,4 +1,5 @@
 // The backends of one pool, worst first: state, actual and configured traffic share, latency and failures.
+
 import type { Stats } from '../../../core/api/telemetry.ts';
 import { useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -8,6 +9,7 @@ import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
+import { Table } from '../../parts/table.tsx';
 import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { WallClock } from '../../words/times.ts';
 import { barScale, trafficShares } from './traffic-shares.ts';
@@ -31,6 +33,20 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
   const nowMs = useNow();
   const traffic = trafficShares(stats, all[0]?.pool ?? '');
   const scale = barScale([...traffic.values(), ...shares.values()]);
+  const linkOf = ({ pool, id }: BackendRow) => (
+    <a class="cut" href={linkTo('pools', pool, id)} title={id} aria-current={id === chosen || undefined}>
+      {id}
+    </a>
+  );
+  const shareOf = ({ id }: BackendRow) => {
+    const share = traffic.size === 0 ? null : (traffic.get(id) ?? 0);
+    return (
+      <>
+        {share !== null && <Bar filled={share / scale} tick={(shares.get(id) ?? 0) / scale} />}
+        <span class="share">{percent(share)}</span>
+      </>
+    );
+  };
   return (
     <Section
       title="Backends"
@@ -43,76 +59,27 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
           share.
         </p>
       )}
-      <table ref={table}>
-        <thead>
-          <tr>
-            <th>Backend</th>
-            <th>State</th>
-            <th class="wide">Since</th>
-            <th class="num">Traffic share</th>
-            <th class="num wide">Configured</th>
-            <th class="num wide">p99 ms</th>
-            <th class="num">Failed</th>
-            <th class="num wide">In flight</th>
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((row) => (
-            <Backend
-              key={nameOf(row)}
-              row={row}
-              isChosen={row.id === chosen}
-              share={traffic.size === 0 ? null : (traffic.get(row.id) ?? 0)}
-              scale={scale}
-              configured={shares.get(row.id) ?? 0}
-              nowMs={nowMs}
-            />
-          ))}
-        </tbody>
-      </table>
+      <Table
+        rows={shown}
+        tableRef={table}
+        keyOf={nameOf}
+        classOf={({ id, isProblem }) => `${id === chosen ? 'on' : ''} ${isProblem ? 'strong' : ''}`}
+        columns={[
+          ['Backend', linkOf, 'named'],
+          ['State', ({ state }) => <State state={state} />, ''],
+          ['Since', ({ since }) => (since === null ? '–' : clock.moment(since, nowMs)), 'wide whole'],
+          ['Traffic share', shareOf],
+          ['Configured', ({ id }) => percent(shares.get(id) ?? 0), 'num wide'],
+          ['p99 ms', ({ p99Ms }) => formatDecimal(p99Ms), 'num wide'],
+          [
+            'Failed',
+            (row) => (row.failedRatio === 0 ? <span class="soft">0</span> : percent(row.failedRatio)),
+          ],
+          ['In flight', ({ inFlight }) => formatInteger(inFlight), 'num wide'],
+        ]}
+      />
       {showAll}
     </Section>
-  );
-}
-
-interface BackendProps {
-  readonly row: BackendRow;
-  readonly isChosen: boolean;
-  /** null while the pool has no requests. */
-  readonly share: number | null;
-  readonly configured: number;
-  /** The share that fills a bar. */
-  readonly scale: number;
-  readonly nowMs: number;
-}
-
-function Backend({ row, isChosen, share, configured, scale, nowMs }: BackendProps) {
-  const { pool, id, state, since, isProblem, p99Ms, failedRatio, inFlight } = row;
-  return (
-    <tr class={`${isChosen ? 'on' : ''} ${isProblem ? 'strong' : ''}`}>
-      <th scope="row" class="named">
-        <a
-          class="cut"
-          href={linkTo('pools', pool, id)}
-          title={id}
-          {...(isChosen ? { 'aria-current': 'true' } : {})}
-        >
-          {id}
-        </a>
-      </th>
-      <td>
-        <State state={state} />
-      </td>
-      <td class="wide whole">{since === null ? '–' : clock.moment(since, nowMs)}</td>
-      <td class="num">
-        {share !== null && <Bar filled={share / scale} tick={configured / scale} />}
-        <span class="share">{percent(share)}</span>
-      </td>
-      <td class="num wide">{percent(configured)}</td>
-      <td class="num wide">{formatDecimal(p99Ms)}</td>
-      <td class="num">{failedRatio === 0 ? <span class="soft">0</span> : percent(failedRatio)}</td>
-      <td class="num wide">{formatInteger(inFlight)}</td>
-    </tr>
   );
 }
 

@@ -1,5 +1,6 @@
 // The frame of every form that changes a pool: its fields with their errors, the preview, and the button that first
 // previews and then applies.
+
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useMemo, useRef } from 'preact/hooks';
 import type { DryRun } from '../../../core/api/config.ts';
@@ -10,6 +11,7 @@ import { HASHING } from '../../../core/config/schema/strategy-types.ts';
 import { sentence } from '../../../core/text/sentences.ts';
 import { Changes } from '../../parts/changes.tsx';
 import { Failure } from '../../parts/section.tsx';
+import { cutName, Table } from '../../parts/table.tsx';
 import { ownValue } from '../../plots/series.ts';
 import { count, percent } from '../../words/numbers.ts';
 import { movedKeys } from '../configuration/moved-keys.ts';
@@ -125,28 +127,14 @@ function Preview({
         {shares.length === 0 && 'The configured shares stay the same.'}
       </p>
       <Changes changes={tried.diff} />
-      {shares.length > 0 && (
-        <table>
-          <thead>
-            <tr>
-              <th>Configured share</th>
-              <th class="num">Before</th>
-              <th class="num">After</th>
-            </tr>
-          </thead>
-          <tbody>
-            {shares.slice(0, SHARES_SHOWN).map(({ id, before, after }) => (
-              <tr key={id}>
-                <th scope="row" class="free">
-                  <span class="cut">{id}</span>
-                </th>
-                <td class="num">{percent(before)}</td>
-                <td class="num">{percent(after)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      <Table
+        rows={shares.slice(0, SHARES_SHOWN)}
+        columns={[
+          ['Configured share', ({ id }) => cutName(id), 'free'],
+          ['Before', (share) => percent(share.before)],
+          ['After', (share) => percent(share.after)],
+        ]}
+      />
       {shares.length > SHARES_SHOWN && (
         <p class="soft">And {count(shares.length - SHARES_SHOWN, 'other backend')}, by no more than these.</p>
       )}

@@ -29,18 +29,12 @@ export function Failures({ failures }: { readonly failures: readonly RequestLine
   );
 }
 
-export function FailedRequest({
-  line,
-  origin,
-}: {
-  readonly line: RequestLine;
-  readonly origin: string | null;
-}) {
+export function FailedRequest({ line, origin }: Readonly<{ line: RequestLine; origin: string | null }>) {
   const { at, id, status, method, url, durationMs, pool, backend, error } = line;
   return (
     <li>
       <div class="request">
-        <b class="bad">{status < 500 ? `${status}, truncated` : status}</b>
+        <b class="bad">{status < 400 ? `${status}, truncated` : status}</b>
         <span>{plain(method)}</span>
         <UrlLink url={url} origin={origin} method={method} />
         <time class="soft" dateTime={new Date(at).toISOString()}>

@@ -1,12 +1,13 @@
 // The Traffic view's tables: failures, status classes and latency by route and backend, and the URLs that fail most or
 // are slowest.
-import type { ComponentChildren } from 'preact';
+
 import type { Traffic, UrlTraffic } from '../../../core/api/diagnostics.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { linkTo } from '../../browser/route.ts';
 import { RouteName } from '../../parts/route-name.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { type Column, cutName, Table, type TableProps } from '../../parts/table.tsx';
 import { UrlLink } from '../../parts/url-link.tsx';
 import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { sharedOrigin, urlHeading } from '../../words/urls.ts';
@@ -14,59 +15,17 @@ import { sharedOrigin, urlHeading } from '../../words/urls.ts';
 const SHOWN = 10;
 const BY_FAILURES = 'most failures first';
 
-/** The class is `num` by default. A `wide` column is hidden on a phone. */
-type Column<Row> = readonly [heading: string, cell: (row: Row) => ComponentChildren, className?: string];
 type Counts = Pick<UrlTraffic, 'failed' | 'requests'>;
 type RouteRow = Traffic['routes'][number];
 
-interface TableProps<Row> {
-  readonly title: string;
-  readonly note: string;
-  readonly plural: string;
-  readonly rows: readonly Row[];
-  /** The first names the row. */
-  readonly columns: readonly [Column<Row>, ...Column<Row>[]];
-}
+type RankingProps<Row> = TableProps<Row> & Readonly<Record<'title' | 'note' | 'plural', string>>;
 
-function Table<Row>({
-  title,
-  note,
-  plural,
-  rows,
-  columns: [[heading, nameOf], ...columns],
-}: TableProps<Row>) {
+function Ranking<Row>({ title, note, plural, rows, columns }: RankingProps<Row>) {
   const { shown, showAll } = useShown(rows, SHOWN, plural);
   if (shown.length === 0) return null;
   return (
     <Section title={title} note={note}>
-      <table>
-        <thead>
-          <tr>
-            <th class="free">
-              <span class="cut">{heading}</span>
-            </th>
-            {columns.map(([name, , className = 'num']) => (
-              <th key={name} class={className}>
-                {name}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((row, index) => (
-            <tr key={index}>
-              <th scope="row" class="free">
-                {nameOf(row)}
-              </th>
-              {columns.map(([name, cell, className = 'num']) => (
-                <td key={name} class={className}>
-                  {cell(row)}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table rows={shown} columns={columns} />
       {showAll}
     </Section>
   );
@@ -81,10 +40,7 @@ const errorRatioOf = ({ failed, requests }: Counts) => (
 const countOf = ({ statuses }: RouteRow, name: string) => statuses?.[name] ?? 0;
 const errorsOf = (row: RouteRow) => countOf(row, '4xx') + countOf(row, '5xx');
 
-function urlColumns(
-  rows: readonly UrlTraffic[],
-  failures: Traffic['failures'] = [],
-): TableProps<UrlTraffic>['columns'] {
+function urlColumns(rows: readonly UrlTraffic[], failures: Traffic['failures'] = []): Column<UrlTraffic>[] {
   const origin = sharedOrigin(rows.map(({ url }) => url));
   const nameOf = ({ route, url, endpoint }: UrlTraffic) => {
     const method = failures.find((one) => one.route === route && one.url === url)?.method;
@@ -100,7 +56,7 @@ function urlColumns(
     );
   };
   return [
-    [urlHeading(origin), nameOf],
+    [urlHeading(origin), nameOf, 'free'],
     ['Route', routeOf, 'wide named'],
     ['Requests', requestsOf, 'num wide'],
   ];
@@ -108,23 +64,20 @@ function urlColumns(
 
 export function Tables({ traffic }: { readonly traffic: Traffic }) {
   const { routes, backends = [], failingUrls, slowUrls, failures } = traffic;
-  const backendOf = ({ pool, backend }: (typeof backends)[number]) => (
-    <a class="cut" href={linkTo('pools', pool, backend)}>
-      {plain(`${pool}/${backend}`)}
-    </a>
-  );
+  const backendOf = ({ pool, backend }: (typeof backends)[number]) =>
+    cutName(plain(`${pool}/${backend}`), linkTo('pools', pool, backend));
   const statusColumns = ['2xx', '3xx', '4xx', '5xx'].map(
     (name): Column<RouteRow> => [name, (row) => formatInteger(countOf(row, name))],
   );
   return (
     <>
-      <Table
+      <Ranking
         title="Routes"
         note={BY_FAILURES}
         plural="routes"
         rows={routes}
         columns={[
-          ['Route', routeOf],
+          ['Route', routeOf, 'free'],
           ['Requests', requestsOf],
           ['Failed', failedOf, 'num wide'],
           ['Error ratio', errorRatioOf],
@@ -132,33 +85,33 @@ export function Tables({ traffic }: { readonly traffic: Traffic }) {
           ['p99 ms', (row) => formatDecimal(row.p99Ms)],
         ]}
       />
-      <Table
+      <Ranking
         title="Backends"
         note={BY_FAILURES}
         plural="backends"
         rows={backends}
         columns={[
-          ['Backend', backendOf],
+          ['Backend', backendOf, 'free'],
           ['Requests', requestsOf],
           ['Error ratio', errorRatioOf],
           ['Mean ms', (row) => formatInteger(row.meanMs), 'num wide'],
         ]}
       />
-      <Table
+      <Ranking
         title="Failing URLs"
         note={BY_FAILURES}
         plural="top URLs"
         rows={failingUrls}
         columns={[...urlColumns(failingUrls, failures), ['Failed', failedOf], ['Error ratio', errorRatioOf]]}
       />
-      <Table
+      <Ranking
         title="Responses by status"
         note="most errors first"
         plural="routes"
         rows={routes.toSorted((a, b) => errorsOf(b) - errorsOf(a))}
-        columns={[['Route', routeOf], ...statusColumns]}
+        columns={[['Route', routeOf, 'free'], ...statusColumns]}
       />
-      <Table
+      <Ranking
         title="Slowest URLs"
         note="highest mean latency first"
         plural="top URLs"
