@@ -51,7 +51,7 @@ export interface BackendCounts {
   totalMs: number;
 }
 
-/** A summary as it is sent and stored. Version 0.3.0 has neither `statuses` nor `backends`. */
+/** A summary as it is sent and stored. Version 0.3.0 has no `statuses`, `backends` or `refusals`. */
 export interface SummaryData {
   readonly routes: readonly (Counts & {
     readonly durations: readonly (readonly [number, number])[];
@@ -61,6 +61,8 @@ export interface SummaryData {
   readonly urls: readonly UrlCounts[];
   /** The oldest first. */
   readonly failures: readonly RequestLine[];
+  /** The edge's own 4xx responses, kept apart so that a scanner does not displace the failures. */
+  readonly refusals?: readonly RequestLine[];
 }
 
 const ROUTES_MAX = 500;
@@ -92,10 +94,11 @@ export class TrafficSummary {
   readonly #backends = new Map<string, BackendCounts>();
   /** Keyed by route, and URL or endpoint. */
   #urls = new Map<string, UrlCounts>();
-  #failures: RequestLine[] = [];
+  readonly #failures: RequestLine[] = [];
+  readonly #refusals: RequestLine[] = [];
 
   get isEmpty(): boolean {
-    return this.#routes.size + this.#urls.size === 0;
+    return this.#routes.size + this.#urls.size + this.#refusals.length === 0;
   }
 
   get routes(): RouteCounts[] {
@@ -115,7 +118,7 @@ export class TrafficSummary {
 
   /** The newest first. */
   get failures(): RequestLine[] {
-    return this.#failures.slice(-RANKED_MAX).reverse();
+    return this.#failures.toReversed();
   }
 
   /** `durationsMs` is a sample of the `count` requests. */
@@ -152,7 +155,11 @@ export class TrafficSummary {
       counts.failed++;
       counts.lastFailedAt = line.at;
     }
-    if (this.#failures.push(line) >= 2 * RANKED_MAX) this.#failures = this.#failures.slice(-RANKED_MAX);
+    append(this.#failures, [line]);
+  }
+
+  addRefusal(line: RequestLine): void {
+    append(this.#refusals, [line]);
   }
 
   addNotCached(route: string, url: string, count: ReasonCount): void {
@@ -177,7 +184,8 @@ export class TrafficSummary {
       counts.totalMs += one.totalMs;
       counts.maxMs = Math.max(counts.maxMs, one.maxMs);
     }
-    this.#failures = [...this.#failures, ...other.failures].slice(-RANKED_MAX);
+    append(this.#failures, other.failures);
+    append(this.#refusals, other.refusals ?? []);
   }
 
   /** The URLs with the highest score above 0, in descending order. */
@@ -198,7 +206,8 @@ export class TrafficSummary {
       })),
       backends: this.backends,
       urls: this.#leaders(RANKED_MAX),
-      failures: this.#failures.slice(-RANKED_MAX),
+      failures: [...this.#failures],
+      refusals: [...this.#refusals],
     };
   }
 
@@ -241,6 +250,10 @@ export class TrafficSummary {
 }
 
 const noCounts = (route: string): Counts => ({ route, requests: 0, failed: 0, lastFailedAt: 0, reasons: [] });
+
+function append(latest: RequestLine[], added: readonly RequestLine[]): void {
+  latest.splice(0, latest.push(...added) - RANKED_MAX);
+}
 
 function addStatuses({ statuses }: RouteCounts, added: RouteCounts['statuses']): void {
   for (const [name, count] of Object.entries(added)) statuses[name] = (statuses[name] ?? 0) + count;

@@ -110,7 +110,7 @@ export class TrafficStore {
   /** Each period keeps its own latest failures, so this finds more than `recent` lists. */
   failure(id: string, nowMs: number): RequestLine | undefined {
     return Array.from({ length: PERIODS }, (_, back) => this.#read(periodNumber(nowMs) - back))
-      .flatMap((period) => period?.data.failures ?? [])
+      .flatMap((period) => (period ? [...period.data.failures, ...(period.data.refusals ?? [])] : []))
       .find((line) => line.id === id);
   }
 

@@ -26,30 +26,24 @@ function trafficText(
   if (since === null) return 'No recent requests.\n';
   const failedCell = ({ failed, requests }: Pick<UrlTraffic, 'failed' | 'requests'>) =>
     failed === 0 ? 0 : `${failed} (${percent(failed / requests)})`;
-  const urls = (head: string, all: readonly UrlTraffic[]) =>
-    all.length > 0 &&
-    table(
-      [
-        head,
-        'route',
-        'requests',
-        'failed',
-        'mean ms',
-        'max ms',
-        all.some((one) => one.endpoint) ? 'example' : '',
-      ],
-      all.map((one) => [
-        ...[
-          one.endpoint ?? one.url,
-          routeName(one.route),
-          one.requests,
-          failedCell(one),
-          one.meanMs,
-          one.maxMs,
-        ],
-        one.endpoint ? one.url : '',
-      ]),
+  const urls = (head: string, all: readonly UrlTraffic[]) => {
+    const example = all.some((one) => one.endpoint) ? 'example' : '';
+    const rows = all.map((one) => {
+      const { url, endpoint, route, requests, meanMs, maxMs } = one;
+      return [
+        endpoint ?? url,
+        routeName(route),
+        requests,
+        failedCell(one),
+        meanMs,
+        maxMs,
+        endpoint ? url : '',
+      ];
+    });
+    return (
+      rows.length > 0 && table([head, 'route', 'requests', 'failed', 'mean ms', 'max ms', example], rows)
     );
+  };
   return [
     `Since ${clockTime(since, nowMs)}\n`,
     table(

@@ -285,6 +285,7 @@ describe('a site with few failures', () => {
           routes: [
             { ...route('shop', 'web'), cache: { enabled: true } },
             route('dead', 'dead'),
+            { ...route('closed'), deny: ['127.0.0.1'] },
             { ...route('paged'), errorPages: { '5xx': { body: '{id}', origin: true } } },
             { ...route('proxied'), cache: { enabled: true }, request },
             { ...route('sampled'), rewrite: { paths: ['/dead/{path.1}'] }, explain: { sampleRatio: 1 } },
@@ -299,6 +300,7 @@ describe('a site with few failures', () => {
         { on: '/orders/*', answer: '500' },
         { on: '/paged/*', answer: '500' },
         { on: '/missing/*', answer: '404' },
+        { on: '/shop/cut', answer: page(200), fault: 'reset-mid-body', bodyBytes: 400_000 },
         { answer: page(200) },
       );
     }
@@ -330,6 +332,15 @@ describe('a site with few failures', () => {
     expect((await roundel('traffic')).stdout).toMatch(new RegExp(`^web/b2 +\\d+ +${failed} `, 'm'));
   });
 
+  it('counts a body that breaks off for its backend', async () => {
+    const failed = async () =>
+      ((await product.api.traffic()).backends ?? []).reduce((sum, one) => sum + one.failed, 0);
+    const before = await failed();
+    expect(await isHarmed(`${product.url}/shop/cut`)).toBe(true);
+    await waitUntil(async () => (await product.api.traffic()).failures[0]?.url.endsWith('/cut') === true);
+    expect(await failed()).toBe(before + 1);
+  });
+
   it('finds the request of an error page by its id, also after many other failures', async () => {
     const ids = [JSON.parse(await get('/dead/first')).requestId, await get('/paged/first')];
     const find = async (n: number) => (await roundel('events', '--request-id', ids[n])).stdout;
@@ -339,6 +350,14 @@ describe('a site with few failures', () => {
     await Promise.all(Array.from({ length: 50 }, () => get('/orders/1')));
     expect(await found()).toEqual(matching(/dead\/gone/, /api\/b\d.*500/));
     expect((await roundel('events', '--request-id', ids[0].slice(0, -1))).status).toBe(1);
+  });
+
+  it("finds the request of a 4xx page, which is no failure, without the client's address", async () => {
+    const { requestId } = JSON.parse(await get('/closed/a'));
+    const { stdout } = await roundel('events', '--request-id', requestId);
+    expect(stdout).toMatch(/403 GET \S+\/closed\/a .*address-refused: \D+$/);
+    const { failures } = await product.api.traffic();
+    expect(failures.filter(({ status }) => status < 500)).toEqual([]);
   });
 
   it("warns of a trusted proxy's header that it drops unasked", async () => {

@@ -42,6 +42,11 @@ export class DiagnosticsRecorder {
     if (line.status >= 500) this.#summary.addFailure(line);
   }
 
+  /** For a 4xx error of the edge, whose page shows the request id. */
+  refusal(line: RequestLine): void {
+    this.#summary.addRefusal(line);
+  }
+
   notCached(
     { at, route, url, cache }: Pick<RequestLine, 'at' | 'route' | 'url' | 'cache'>,
     { reason, header }: MissDiagnosis,

@@ -7,7 +7,7 @@ import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { redactPathsIn } from '../../../core/text/redact-url.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { Truncation } from '../bodies/download.ts';
-import type { EdgeError } from '../request/edge-error.ts';
+import { EDGE_ERRORS, type EdgeError } from '../request/edge-error.ts';
 import { type RequestContext, type RequestState, requestIdOf } from '../request/request-context.ts';
 
 interface Diagnosed {
@@ -27,9 +27,11 @@ export function diagnoseRequest(seen: Diagnosed, status: number, error: EdgeErro
   const { diagnostics } = edge.telemetry;
   const isFailed = status >= 500;
   const isCounted = isFailed || state.attempts > 0;
-  if (!isCounted && !diagnostics.tail.wantsRequests) return;
+  const isRefused = !isFailed && error !== null && state.id !== null;
+  if (!isCounted && !isRefused && !diagnostics.tail.wantsRequests) return;
   const line = lineOf(seen, status, error ?? (isFailed ? causeOfStatus(state, status) : null), at);
   if (isCounted) diagnostics.request(line);
+  if (isRefused) diagnostics.refusal(line);
   if (state.notCached !== null) diagnostics.notCached(line, state.notCached);
   if (diagnostics.tail.wantsRequests) diagnostics.tail.add(line, isFailed);
 }
@@ -106,12 +108,14 @@ function lineOf(
     backend,
     cache,
     notCached: state.notCached?.reason ?? null,
-    // A detail may quote the URL.
-    error: error && {
-      code: error.code,
-      detail: redactPathsIn(error.detail.slice(0, DETAIL_CHARACTERS_MAX)).replace(/\?\S+/g, '?…'),
-    },
+    error: error && { code: error.code, detail: redactedDetail(error) },
   };
+}
+
+/** A detail may quote the URL, or the client's address. */
+function redactedDetail({ code, detail }: NonNullable<RequestLine['error']>): string {
+  if (code === 'address-refused') return EDGE_ERRORS[code].title;
+  return redactPathsIn(detail.slice(0, DETAIL_CHARACTERS_MAX)).replace(/\?\S+/g, '?…');
 }
 
 /** On a cached route, the URL is spelled as in the list of top URLs. */
