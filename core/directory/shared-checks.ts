@@ -2,7 +2,8 @@
 // is busy, one isolate of a data center claims the poll and stores the result for the others. A stored result stays
 // true however late it is read, and whatever overwrites it: "the Directory knew nothing newer than this version and
 // these epochs at that time".
-import { type AgeLimits, CLOCK_SLACK_MS } from './snapshot-age.ts';
+import { CLOCK_SLACK_MS } from '../data-center.ts';
+import type { AgeLimits } from './snapshot-age.ts';
 import { hasHigherNumbers, type RunningNumbers } from './witnesses.ts';
 
 export interface SharedCheck extends RunningNumbers {
@@ -10,6 +11,7 @@ export interface SharedCheck extends RunningNumbers {
   readonly checkedAt: number;
   /** When an isolate claimed the next poll. */
   readonly claimedAt?: number;
+  readonly claimant?: string;
 }
 
 /** At this many polls per second, the Directory instructs edges to share them. */

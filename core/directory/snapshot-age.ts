@@ -2,10 +2,10 @@
 // and when requests must wait for that. The age counts from the last time that the Directory, which stores the
 // configuration, confirmed it as current.
 
+import { CLOCK_SLACK_MS } from '../data-center.ts';
+
 /** The default of `staleness.configMs`. The control plane and key-value calls always use it. */
 export const CONFIG_MS = 2_000;
-/** The clocks of a data center's machines may differ by this much without breaking the staleness bound. */
-export const CLOCK_SLACK_MS = 200;
 const QUIET_SHARE = 0.6;
 
 export interface AgeLimits {

@@ -3,6 +3,7 @@
 // its replies, so that an outdated edge learns of newer ones from the shards that it calls anyway. While it gets many
 // calls, it also polls the Directory on behalf of all its edges. Its replies state how long ago that was, so the edges
 // need not poll.
+import { DEFAULT_AGE_LIMITS } from '../../core/directory/snapshot-age.ts';
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { LatestVersions } from '../interfaces/directory.ts';
@@ -14,10 +15,16 @@ const POLL_INTERVAL_MS = 600;
 const BUSY_MS = 1_200;
 /** Polling starts after this many calls in a row, since one edge alone makes two: a lookup and a store. */
 const BUSY_CALLS = 3;
+/**
+ * A replica this far from the Directory polls on every call. Otherwise its edges would wait longer for the Directory than
+ * for a more distant replica that is busy.
+ */
+const FAR_MS = 150;
 
 export class NewestVersions {
   #newest: EdgeHeader = { protocol: PROTOCOL_VERSION, mapEpoch: 0, configVersion: 0, healthEpoch: 0 };
   readonly #poll: () => Promise<LatestVersions>;
+  readonly #now: () => number;
   readonly #backoff = new Backoff({ next: Math.random });
   /** The number of calls in a row without a pause of `BUSY_MS`. */
   #calls = 0;
@@ -25,15 +32,17 @@ export class NewestVersions {
   #polledAt = Number.NEGATIVE_INFINITY;
   /** When the last poll that the Directory replied to was sent. */
   #newestAt = Number.NEGATIVE_INFINITY;
+  #isFar = false;
 
   /** `poll` queries the Directory. No call waits for its reply. */
-  constructor(poll: () => Promise<LatestVersions>) {
+  constructor(poll: () => Promise<LatestVersions>, now = () => Date.now()) {
     this.#poll = poll;
+    this.#now = now;
   }
 
   current(nowMs: number): EdgeHeader {
     const newestAgoMs = nowMs - this.#newestAt;
-    return newestAgoMs < BUSY_MS ? { ...this.#newest, newestAgoMs } : this.#newest;
+    return newestAgoMs < DEFAULT_AGE_LIMITS.trustedMs ? { ...this.#newest, newestAgoMs } : this.#newest;
   }
 
   /** Records the versions in a caller's header, and polls the Directory if that is due. */
@@ -41,13 +50,14 @@ export class NewestVersions {
     this.#merge(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
-    if (this.#calls < BUSY_CALLS || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
+    if ((this.#calls < BUSY_CALLS && !this.#isFar) || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
     if (this.#backoff.leftMs(nowMs) > 0) return;
     this.#polledAt = nowMs;
     this.#poll().then(
       (newest) => {
         this.#backoff.recordSuccess();
         this.#merge(newest);
+        this.#isFar = this.#now() - nowMs >= FAR_MS;
         this.#newestAt = Math.max(this.#newestAt, nowMs);
       },
       // Edges that get no age poll the Directory themselves.

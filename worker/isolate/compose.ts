@@ -146,6 +146,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     now,
     random,
     inFlight: () => pools.inFlight(),
+    hasManyIsolates: (): boolean => snapshots.isDirectoryBusy,
   });
   const open = () => caches.open('roundel');
   const sealedCaches = new TwoGenerationLru<SealedCache>(REMEMBERED_MAX);
@@ -157,15 +158,12 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     return getOrCreate(sealedCaches, JSON.stringify([prefix, secret]), create);
   };
   let cache = sealed();
-  const shared = new SharedSnapshots({
-    now,
-    random,
-    cache: {
-      isAvailable: (user) => cache.isAvailable(user),
-      read: (...entry) => cache.read(...entry),
-      write: (...entry) => cache.write(...entry),
-    },
-  });
+  const latestSealed: Edge['sealed'] = {
+    isAvailable: (user) => cache.isAvailable(user),
+    read: (...entry) => cache.read(...entry),
+    write: (...entry) => cache.write(...entry),
+  };
+  const shared = new SharedSnapshots({ now, random, cache: latestSealed });
   const isSupervised = env.ROUNDEL_HEARTBEAT_KEY !== undefined;
   const snapshots = new SnapshotSource({
     now,
@@ -190,6 +188,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     isolateId,
     newRequestId,
     snapshots,
+    sealed: latestSealed,
+    warm: { since: Number.NEGATIVE_INFINITY, groups: new Map() },
     targetOf: createTargetMemory(),
     speculativeLookups: new SpeculativeLookupLimiter(),
     uncacheable: new UncacheableKeys(now),

@@ -8,6 +8,7 @@
 // their own timers: a promise that another request resolves may continue in the wrong context, or hang if that request
 // is cancelled.
 
+import { ELECTION_MS_MAX, winsElection } from '../../core/data-center.ts';
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
   areSame,
@@ -45,6 +46,8 @@ const CHECK_EXPIRES_MS = 1500;
 const CHECK_SPACING_MS = 50;
 /** The delay that sharing may add before the query: the pause after a check of the cache, and reading both entries. */
 const SHARING_MS = CHECK_SPACING_MS + 2 * SEALED_READ_MS;
+/** Besides the round trip, a check ahead needs an election, and the other isolates must read its result. */
+const AHEAD_MS = ELECTION_MS_MAX + 50;
 const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
 /** Only a deployment adds a binding, and the runtime logs every failed call, which would bury the advice. */
 const MISSING_BINDING_BACKOFF: BackoffRange = { minMs: 60_000, maxMs: 60_000 };
@@ -153,6 +156,19 @@ export class SnapshotSource {
     return this.#snapshot ?? (shared?.peek() ?? (await shared?.read(request)))?.snapshot ?? null;
   }
 
+  get isDirectoryBusy(): boolean {
+    return this.#sharingSwitch.isOn;
+  }
+
+  /** Starts a check if a request would soon have to wait for one. Returns when to call again. */
+  checkAhead(request: CacheUser, background: Background): number {
+    const { quietMs, trustedMs } = this.#limits;
+    const leadMs = AHEAD_MS + this.#roundTrip.timeoutMs(0, CHECK_WAIT_MS_MAX) / 2;
+    const dueAt = this.#checkedAt + (this.#newerExists ? 0 : Math.max(quietMs, trustedMs - leadMs));
+    if (this.#deps.now() >= dueAt) this.#startCheck({ background, request });
+    return dueAt;
+  }
+
   /** The Directory's reason for rejecting the last failed check, if it gave one. */
   refusal(): string | null {
     return this.#refusal;
@@ -198,13 +214,18 @@ export class SnapshotSource {
     // A busy Directory gets enough passive health checks from the isolates that query it anyway.
     const arePassiveChecksDue =
       this.#deps.proofs?.isEmpty === false &&
-      !this.#sharingSwitch.isOn &&
+      !this.#isSharing &&
       nowMs - this.#checkStartedAt >= PASSIVE_CHECK_INTERVAL_MS;
     if (this.#mustWait(request, nowMs)) return this.#waitForCheck({ background, request });
     if (ageMs >= (this.#newerExists ? 0 : quietMs) || arePassiveChecksDue)
       this.#startCheck({ background, request });
     if (nowMs >= this.#shareAt) this.#shareSnapshot({ background, request });
     return this.#snapshot;
+  }
+
+  /** The checks that keep isolates warm are billed, so there is one for each data center however few there are. */
+  get #isSharing(): boolean {
+    return this.#sharingSwitch.isOn || this.#snapshot?.config.staleness.keepWarm === true;
   }
 
   #limitsFor(request: CacheUser | null): AgeLimits {
@@ -241,7 +262,7 @@ export class SnapshotSource {
     const ageMs = now() - Math.max(this.#checkedAt, this.#gaveUpAt);
     const leastMs = Math.max(ageMs * WAIT_SHARE_OF_AGE, CHECK_WAIT_MS_MIN);
     const limitMs =
-      this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#sharingSwitch.isOn ? SHARING_MS : 0);
+      this.#roundTrip.timeoutMs(leastMs, CHECK_WAIT_MS_MAX) + (this.#isSharing ? SHARING_MS : 0);
     // After a pause the copy may lack any change, so one slow reply must not count as an outage.
     const isDirectoryFailing = this.#gaveUpAt > this.#checkedAt || this.#backoff.leftMs(now()) > 0;
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
@@ -284,7 +305,7 @@ export class SnapshotSource {
     this.#checkStartedAt = startedAt;
     this.#waiters = 0;
     this.#isChecking = true;
-    const sharing = this.#sharingSwitch.isOn && this.#snapshot !== null ? this.#sharingFor(caller) : null;
+    const sharing = this.#isSharing && this.#snapshot !== null ? this.#sharingFor(caller) : null;
     const sharedCheck = sharing && this.#readSharedCheck(sharing, caller);
     const query =
       sharedCheck?.then((mustQuery) => (mustQuery ? this.#queryDirectory(caller) : undefined)) ??
@@ -297,8 +318,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Adopts what other isolates have learned. Returns true if this one has to query the Directory, and then announces
-   * that it will.
+   * Adopts what other isolates have learned. Returns true if this one has to query the Directory, which it has then
+   * announced.
    */
   async #readSharedCheck({ shared, user }: Sharing, caller: SnapshotCaller): Promise<boolean> {
     const { now } = this.#deps;
@@ -324,7 +345,15 @@ export class SnapshotSource {
     if (!mustPollDirectory(check, standing, this.#limits, now())) return false;
     // JSON has no −Infinity.
     const claim = { ...ownVersions, checkedAt: Math.max(0, this.#checkedAt), claimedAt: now() };
-    caller.background.waitUntil(shared.writeCheck(user, claim));
+    const ballot = {
+      claim: (claimant: string) => shared.writeCheck(user, { ...claim, claimant }),
+      claimant: async () => (await shared.readCheck(user))?.claimant,
+    };
+    const id = String(this.#deps.random.next());
+    // An election must end before any request waits, or that one would give up on the Directory too early.
+    if (!this.#mustWait(caller.request, now() + ELECTION_MS_MAX) && this.#gaveUpAt < this.#checkedAt)
+      return winsElection(id, ballot, this.#deps);
+    caller.background.waitUntil(ballot.claim(id));
     return true;
   }
 
@@ -370,7 +399,7 @@ export class SnapshotSource {
   }
 
   #maySwitchOn(caller: SnapshotCaller): boolean {
-    return this.#sharingSwitch.isOn || this.#sharingFor(caller) !== null;
+    return this.#isSharing || this.#sharingFor(caller) !== null;
   }
 
   #install(snapshot: EdgeSnapshot | null): void {
@@ -385,7 +414,7 @@ export class SnapshotSource {
   async #publishCheck(caller: SnapshotCaller): Promise<void> {
     const check = { ...numbersOf(this.#snapshot), checkedAt: this.#checkedAt };
     await this.#shareSnapshot(caller);
-    const sharing = this.#sharingSwitch.isOn ? this.#sharingFor(caller) : null;
+    const sharing = this.#isSharing ? this.#sharingFor(caller) : null;
     await sharing?.shared.writeCheck(sharing.user, check);
   }
 

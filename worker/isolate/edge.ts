@@ -34,6 +34,7 @@ import type { PlatformCache } from './platform-cache.ts';
 import type { PoolSource } from './pool-registry.ts';
 import type { PopularBodies } from './popular-bodies.ts';
 import type { RateLimits } from './rate-limits.ts';
+import type { SealedCache } from './sealed-cache.ts';
 import type { UncacheableKeys } from './uncacheable-keys.ts';
 
 export type { SnapshotSource } from './config-snapshot.ts';
@@ -67,6 +68,12 @@ export interface Edge {
   readonly bypassFetches: BypassFetches;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
+  readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;
+  /** When the request began that keeps the isolate warm, and a recent key of each replica group (cache/keep-warm.ts). */
+  readonly warm: {
+    since: number;
+    readonly groups: Map<string, { readonly key: string; readonly usedAt: number }>;
+  };
   /**
    * Decides how long cached copies of responses stay usable, in this isolate's memory and in the data center's cache.
    */

@@ -93,10 +93,13 @@ export class PlatformCache {
     return this.#isAvailable;
   }
 
-  /** null if there is no copy, or the cache does not respond promptly. Never rejects. */
-  find(key: string): Promise<PlatformCopy | null> {
-    return this.#lookups.run(key, async () => {
-      const name = await nameOf(key, this.#deps.prefix);
+  /**
+   * Null if there is no copy, or the cache does not respond promptly. `variant` names a further entry of the key. Never
+   * rejects.
+   */
+  find(key: string, variant = ''): Promise<PlatformCopy | null> {
+    return this.#lookups.run(key + variant, async () => {
+      const name = await nameOf(key, this.#deps.prefix, variant);
       if (!this.#isAvailable || name === null) return null;
       const found = await within(
         this.#orNull(async (cache) => {
@@ -111,10 +114,10 @@ export class PlatformCache {
   }
 
   /** Stores a copy. Does nothing while another request stores the same key. Never rejects. */
-  async keep(key: string, copy: PlatformCopy): Promise<void> {
-    if (!this.#isAvailable || this.#puts.isInFlight(key)) return;
-    await this.#puts.run(key, async () => {
-      const name = await nameOf(key, this.#deps.prefix);
+  async keep(key: string, copy: PlatformCopy, variant = ''): Promise<void> {
+    if (!this.#isAvailable || this.#puts.isInFlight(key + variant)) return;
+    await this.#puts.run(key + variant, async () => {
+      const name = await nameOf(key, this.#deps.prefix, variant);
       if (name === null) return;
       const headers = { 'cache-control': `max-age=${KEEP_SECONDS}` };
       const put = (more = {}) =>
@@ -154,17 +157,23 @@ export class PlatformCache {
   }
 
   /** The text that an isolate of this data center has left about the key, or null. Never rejects. */
-  findNotice(key: string, topic: NoticeTopic): Promise<string | null> {
-    return this.#notices.run(`${topic} ${key}`, async () => {
-      const name = await nameOf(key, this.#deps.prefix);
+  findNotice(key: string, topic: NoticeTopic, variant = ''): Promise<string | null> {
+    return this.#notices.run(`${topic} ${key}${variant}`, async () => {
+      const name = await nameOf(key, this.#deps.prefix, variant);
       const read = async (cache: RuntimeCache) => (await cache.match(`${name}/${topic}`))?.text() ?? null;
       return name === null ? null : within(this.#orNull(read), LOOKUP_TIMEOUT_MS);
     });
   }
 
   /** Stores a notice about the key for `seconds`. Never rejects. */
-  async leaveNotice(key: string, topic: NoticeTopic, text: string, seconds: number): Promise<void> {
-    const name = await nameOf(key, this.#deps.prefix);
+  async leaveNotice(
+    key: string,
+    topic: NoticeTopic,
+    text: string,
+    seconds: number,
+    variant = '',
+  ): Promise<void> {
+    const name = await nameOf(key, this.#deps.prefix, variant);
     const notice = new Response(text, { headers: { 'cache-control': `max-age=${seconds}` } });
     if (name !== null) await this.#orNull((cache) => cache.put(`${name}/${topic}`, notice));
   }
@@ -208,8 +217,8 @@ function urlAt(key: string, path: string): string | null {
   return URL.canParse(url) ? `https://${new URL(url).hostname}${path}` : null;
 }
 
-async function nameOf(key: string, prefix: string): Promise<string | null> {
-  return urlAt(key, `${prefix}/copies/${await sha256Hex(key)}`);
+async function nameOf(key: string, prefix: string, variant: string): Promise<string | null> {
+  return urlAt(key, `${prefix}/copies/${await sha256Hex(key + variant)}`);
 }
 
 /** The length of the head (4 bytes, big-endian), the head as JSON, and the body. */

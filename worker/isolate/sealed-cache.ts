@@ -1,5 +1,5 @@
 // An encrypted store in Cloudflare's per-data-center cache, through which isolates share their configuration
-// (shared-snapshots.ts). Other Workers of the zone can open that cache too, so entries have secret names and are
+// (shared-snapshots.ts) and the renewals of their copies. Other Workers of the zone can open that cache too, so entries have secret names and are
 // encrypted and authenticated (AES-GCM). The key is derived from a secret and the deployment's id, which an isolate has
 // even before it has reached any Durable Object.
 import { hexOf } from '../../core/hex.ts';

@@ -6,6 +6,7 @@
 import type { StoredResponse } from '../../core/cache/stored-response.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { OTHER } from '../../core/metrics/configured-names.ts';
+import { REPORT_DELAY_MS_MAX } from '../../core/metrics/report-throttle.ts';
 import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import type {
   AppendReply,
@@ -58,6 +59,7 @@ const POLL_INTERVAL_MS = 1_000;
 const LEADER_TTL_MS = 2_000;
 /** The interval between two batches, until the Telemetry object sets another. */
 const EVERY_MS = 10_000;
+const FIRST_SCHEDULE: AppendReply = { everyMs: EVERY_MS };
 /** After this long without a request the counts are flushed at once. */
 const PAUSE_MS = 1_500;
 /** An isolate with fewer requests to report uses the schedule's longer interval, `quietMs`. */
@@ -102,6 +104,8 @@ export interface TelemetryRecorderDependencies {
   readonly random: { next(): number };
   /** Requests of this isolate that backends are working on. */
   readonly inFlight?: () => InFlight;
+  /** Tells, before the first reply does, that the Telemetry object gets many reports. */
+  readonly hasManyIsolates?: () => boolean;
   /** Waits this many ms; the runtime's timer unless a test provides its own. */
   readonly wait?: (afterMs: number) => Promise<void>;
 }
@@ -139,7 +143,7 @@ export class TelemetryRecorder {
   #sequence = 0;
   /** Sent, and not confirmed yet. No newer batch is sent before it, so that its number identifies repeats. */
   #unconfirmed: TelemetryBatch | null = null;
-  #schedule: AppendReply = { everyMs: EVERY_MS };
+  #schedule = FIRST_SCHEDULE;
   #flushedAt = Number.NEGATIVE_INFINITY;
   readonly #backoff: Backoff;
   /** A batch is in flight, at most until then. */
@@ -317,11 +321,19 @@ export class TelemetryRecorder {
       this.#events.length + this.#eventsDropped + this.#incidents.size + this.#explanations.length > 0 ||
       this.#requests.isHalfFull ||
       this.#attempts.isHalfFull;
+    // Isolates start together after a deployment. Without a random delay they would report together ever after.
+    const isStarting = this.#sequence < 2 && this.#deps.hasManyIsolates?.() === true;
+    if (isStarting && this.#schedule === FIRST_SCHEDULE)
+      this.#schedule = {
+        everyMs: this.#deps.random.next() * REPORT_DELAY_MS_MAX,
+        gapMs: REPORT_DELAY_MS_MAX,
+      };
     const { everyMs, gapMs, quietMs = everyMs } = this.#schedule;
     const sinceMs = nowMs - this.#flushedAt;
     if (this.#unconfirmed !== null) return true;
     if (gapMs === undefined) return isAwaited || sinceMs >= everyMs || nowMs - this.#countedAt >= PAUSE_MS;
-    if (nowMs - ledAt >= (this.#unreported < BUSY_FROM ? quietMs : everyMs)) return true;
+    // The reply to the first report has not counted the isolates that were still waiting to send theirs.
+    if (nowMs - ledAt >= (isStarting || this.#unreported < BUSY_FROM ? quietMs : everyMs)) return true;
     if (!isAwaited) return false;
     // A failure reaches all isolates at once. Spread over the gap, the first of them still reports it promptly.
     this.#eventsDueAt ??= nowMs - POLL_INTERVAL_MS + this.#deps.random.next() * gapMs;

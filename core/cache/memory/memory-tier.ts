@@ -4,6 +4,7 @@
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
+import { LruMap } from '../../lru-map.ts';
 import { isRangeRequest } from '../bypass.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
@@ -49,10 +50,13 @@ const HASH_BYTES = 96;
 const STALE_LOOKUP_INTERVAL_MS = 1_000;
 /** Beyond this many keys the table is cleared, which costs one lookup per key. */
 const STALE_LOOKUP_KEYS_MAX = 1_024;
+const LAPSED_KEYS_MAX = 256;
 
 export class MemoryTier extends ReplyCache<MemoryEntry> {
   /** When a request last went to the shard for a stale response. */
   readonly #staleLookupAt = new Map<string, number>();
+
+  readonly #lapsedVary = new LruMap<string, readonly string[]>(LAPSED_KEYS_MAX);
 
   /** With a `bytesMax` of 0, nothing is cached. */
   constructor(bytesMax: number) {
@@ -89,6 +93,18 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     this.#staleLookupAt.delete(key);
   }
 
+  /**
+   * The header names in the Vary of a response that was in memory and has ceased to serve requests. Other isolates
+   * probably miss it at the same moment.
+   */
+  lapsedVary(key: string): readonly string[] | undefined {
+    return this.#lapsedVary.peek(key);
+  }
+
+  protected override onLapse(key: string, [held]: readonly MemoryEntry[]): void {
+    this.#lapsedVary.set(key, held?.stored.vary.map(([name]) => name) ?? []);
+  }
+
   #choose(
     key: string,
     request: MemoryLookupRequest,
@@ -104,8 +120,10 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     const keyed = { method, fields, keyParts, isAlias, fallback };
     const { decision, index } = decideReuse(keyed, stored, nowMs, policy);
     const held = index === null ? undefined : usable[index];
-    if (held === undefined || decision.type !== 'hit' || decision.refresh !== isStale) return null;
-    return { held, ttlSeconds: decision.ttlSeconds };
+    if (held !== undefined && decision.type === 'hit' && decision.refresh === isStale)
+      return { held, ttlSeconds: decision.ttlSeconds };
+    this.onLapse(key, usable);
+    return null;
   }
 }
 

@@ -83,10 +83,14 @@ export class ReplyCache<H extends CachedReply> {
     if (known === undefined) return [];
     const isUsable = (held: H) => mayBeUsed(held, nowMs);
     if (known.every(isUsable)) return known;
+    this.onLapse(key, known);
     // Keep them while a later reply from their group may still renew one.
     if (!known.some((held) => isWorthKeeping(held, nowMs))) this.#entries.delete(key);
     return known.filter(isUsable);
   }
+
+  /** Called when a lookup finds that some of the key's replies may not be used. */
+  protected onLapse(_key: string, _replies: readonly H[]): void {}
 
   /** Caches a reply, unless it is unusable or was requested before the last invalidation. */
   store(key: string, held: H, nowMs: number): void {

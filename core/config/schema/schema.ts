@@ -250,6 +250,13 @@ export const stalenessSchema = z.strictObject({
         'value saves idle isolates a round trip to the Directory, but changes to passwords, access rules, ' +
         'routes and health can take that long to apply. So can a lower value of this field.',
     }),
+  keepWarm: z
+    .boolean()
+    .default(false)
+    .describe(
+      'On Cloudflare: for 30 s after a request on a cached route, its data center keeps checking the configuration ' +
+        'and the shard, so that hits need no round trip. The bounds stay the same, and the calls are billed.',
+    ),
 });
 
 /**

@@ -10,7 +10,7 @@ import type { Edit, Mutant } from '../../../tools/simulate/mutants/mutant.ts';
 import { mutate } from '../../../tools/simulate/mutants/plant.ts';
 
 interface EdgeMutant extends Mutant {
-  /** Odd if the bug needs a deposed primary, and even if it needs a backup that lags. */
+  /** Odd if the bug needs a deposed primary, and even if it needs a backup that lags; 0 if it needs a pause. */
   readonly firstSeed: number;
   /** Matches the violation that the bug must cause. */
   readonly shows: RegExp;
@@ -45,9 +45,17 @@ export const EDGE_MUTANTS: readonly EdgeMutant[] = [
     name: "a renewed copy ignores its replica's lag",
     firstSeed: 2,
     shows: /^bounded /,
-    file: 'worker/data-plane/cache/memory-lookup.ts',
+    file: 'worker/data-plane/cache/renew-copies.ts',
     find: 'until = copyUsableUntil(',
     replace: 'until = ((sentAt, boundMs) => sentAt + boundMs)(',
+  },
+  {
+    name: "another isolate's renewal counts from when it is read",
+    firstSeed: 0,
+    shows: /^bounded /,
+    file: 'worker/data-plane/cache/renew-copies.ts',
+    find: 'until = adoptedUntil(',
+    replace: 'until = (({ terms }, nowMs) => nowMs + terms.boundMs)(',
   },
 ];
 

@@ -15,7 +15,8 @@ import type {
 const BOUND_MS = 8_000;
 const LEVELS = ['bounded', 'linearizable'] as const;
 
-export const CONFIG: ConfigDocument = {
+/** With two of four seeds the isolates renew their copies in the background, by each other's calls. */
+export const configOf = (seed: number): ConfigDocument => ({
   pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } },
   routes: LEVELS.map((consistency) => ({
     id: consistency,
@@ -23,8 +24,8 @@ export const CONFIG: ConfigDocument = {
     pool: 'web',
     cache: { enabled: true, consistency },
   })),
-  staleness: { boundMs: BOUND_MS },
-};
+  staleness: { boundMs: BOUND_MS, keepWarm: (seed - 1) % 4 >= 2 },
+});
 
 /** Two isolates share a data center beside the primary, and two beside a backup. Two others are on their own. */
 const VISITED_CENTERS = [0, 0, 1, 1, 3, 8];
@@ -90,8 +91,21 @@ export interface PurgeRun {
   readonly roles: readonly Role[];
 }
 
-/** With an odd seed the primary is cut off and deposed; with an even one a backup is cut off and lags. */
+/** Two isolates of a data center share a renewal, and return after a pause in which their page has been purged. */
+function pausedRun(): PurgeRun {
+  const url = `https://shop.test/bounded/0/page?maxAge=3600&bytes=${BYTES}&bodyMs=0&changesAt=11000`;
+  const busy = Array.from({ length: 200 }, (_, n): WorldRequest => [50 * n, n % 2, 0, 0]);
+  const visits: WorldRequest[] = [...busy, [11_000, 2, 1, 0], [20_000, 0, 0, 0], [20_000, 1, 0, 0]];
+  const targets = [{ method: 'GET', url } as const, purgeOf({ urls: [url] })];
+  return {
+    run: { seed: 0, centers: [8, 8, 3], targets, visits, fromMs: 0, untilMs: 21_000 },
+    roles: visits.map(([, , target]) => (target === 0 ? { page: 0 } : { page: 0, purges: 1 })),
+  };
+}
+
+/** Seed 0 is `pausedRun`. With an odd seed the primary is cut off and deposed; with an even one a backup is cut off and lags. */
 export function purgeRunOf(seed: number): PurgeRun {
+  if (seed === 0) return pausedRun();
   const { next } = seededRandom(seed);
   const below = (count: number): number => Math.floor(next() * count);
   const timesEvery = (meanMs: number, fromMs = 0): number[] => {

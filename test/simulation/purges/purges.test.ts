@@ -11,9 +11,9 @@ import { startMeter } from '../../../tools/cost/measure/testbed.ts';
 import type { WorldResult } from '../../../tools/cost/meter/world-protocol.ts';
 import { editsOf } from '../../../tools/simulate/mutants/mutant.ts';
 import { bundleWorld, EDGE_MUTANTS } from './edge-mutants.ts';
-import { CONFIG, purgeRunOf, violationsOf } from './purge-run.ts';
+import { configOf, purgeRunOf, violationsOf } from './purge-run.ts';
 
-const { ROUNDEL_TEST_SEED, ROUNDEL_TEST_PURGE_SEEDS = 2 } = process.env;
+const { ROUNDEL_TEST_SEED, ROUNDEL_TEST_PURGE_SEEDS = 4 } = process.env;
 const SEEDS = ROUNDEL_TEST_SEED
   ? [Number(ROUNDEL_TEST_SEED)]
   : Array.from({ length: Number(ROUNDEL_TEST_PURGE_SEEDS) }, (_, i) => i + 1);
@@ -28,7 +28,7 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 async function play(bundle: Bundle, seed: number) {
   const planned = purgeRunOf(seed);
-  const meter = await startMeter(bundle, CONFIG);
+  const meter = await startMeter(bundle, configOf(seed));
   const result = await meter.post<WorldResult>('world', planned.run).finally(meter.stop);
   return { result, violations: violationsOf(planned, result) };
 }
@@ -37,6 +37,11 @@ describe('after a confirmed purge and the staleness bound', () => {
   let bundle: Bundle;
   beforeAll(async () => {
     bundle = await bundleWorld(join(scratch, 'product'), []);
+  });
+
+  it("an isolate that returns after a pause does not go by its neighbor's old renewal", async () => {
+    const { result, violations } = await play(bundle, 0);
+    expect([violations, result.contents.at(-1)?.versions]).toEqual([[], [1]]);
   });
 
   it.each(SEEDS)('no request gets an older version, with seed %i', async (seed) => {
@@ -61,7 +66,7 @@ describe('the check catches the mutant', () => {
       const bundle = await bundleWorld(join(scratch, `mutant-${i}`), editsOf(mutant));
       const violations: string[] = [];
       for (let n = 0; n < SEEDS_OF_MUTANT && !violations.some((one) => shows.test(one)); n++)
-        violations.push(...(await play(bundle, firstSeed + 2 * n)).violations);
+        violations.push(...(await play(bundle, firstSeed + 4 * n)).violations);
       expect(violations).toContainEqual(expect.stringMatching(shows));
     },
   );

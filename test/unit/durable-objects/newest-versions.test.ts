@@ -4,18 +4,23 @@ import { describe, expect, it } from 'vitest';
 import { PROTOCOL_VERSION } from '../../../core/replication/state/messages.ts';
 import { NewestVersions } from '../../../durable-objects/shard-replica/newest-versions.ts';
 
-function setUp() {
+function setUp(roundTripMs = 20) {
+  let calledAt = 0;
   const directory = { mapEpoch: 1, configVersion: 1, healthEpoch: 1, calls: 0, fails: false };
-  const versions = new NewestVersions(async () => {
-    directory.calls++;
-    if (directory.fails) throw new Error('unreachable');
-    const { mapEpoch, configVersion, healthEpoch } = directory;
-    return { mapEpoch, configVersion, healthEpoch };
-  });
+  const versions = new NewestVersions(
+    async () => {
+      directory.calls++;
+      if (directory.fails) throw new Error('unreachable');
+      const { mapEpoch, configVersion, healthEpoch } = directory;
+      return { mapEpoch, configVersion, healthEpoch };
+    },
+    () => calledAt + roundTripMs,
+  );
   const caller = { protocol: PROTOCOL_VERSION, mapEpoch: 1, configVersion: 1, healthEpoch: 1 };
   /** Calls the replica at this interval. */
   const callEvery = async (everyMs: number, fromMs: number, untilMs: number) => {
     for (let nowMs = fromMs; nowMs <= untilMs; nowMs += everyMs) {
+      calledAt = nowMs;
       versions.observe(caller, nowMs);
       await Promise.resolve();
       await Promise.resolve();
@@ -42,6 +47,19 @@ describe("the version header in a replica's replies", () => {
     await callEvery(1_300, 0, 60_000);
     expect(directory.calls).toBe(0);
   });
+
+  it.each([
+    [80, 0],
+    [220, 10],
+  ])(
+    'at %i ms from the Directory polls it for %i of ten rare calls, once it has been busy',
+    async (ms, polls) => {
+      const { directory, callEvery } = setUp(ms);
+      await callEvery(100, 0, 200);
+      await callEvery(1_300, 2_000, 14_000);
+      expect(directory.calls - 1).toBe(polls);
+    },
+  );
 
   it('states no time of a check while the Directory does not reply', async () => {
     const { directory, versions, callEvery } = setUp();

@@ -103,7 +103,7 @@ function replyTo(
     pools: {},
     routes: [],
     shards,
-    staleness: { boundMs: 5_000, configMs },
+    staleness: { boundMs: 5_000, configMs, keepWarm: false },
     cache: { shardBytesMax: 1_048_576, crawlThreshold: 0, slicesBytesMax: 0 },
     l1: { bytesMax: 0 },
     accessLog: { sampleRatio: 0, query: [], headers: [] },

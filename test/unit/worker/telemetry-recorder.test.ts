@@ -15,7 +15,7 @@ const NOW_MS = 1_800_000_000_000;
 const event = (subject: string): NewEvent => ({ at: NOW_MS, type: 'purged', subject, detail: {} });
 
 /** A Telemetry object that records what arrives and fails on demand, and a clock that the test advances. */
-function recorderBench() {
+function recorderBench(hasManyIsolates = false) {
   const arrived: TelemetryBatch[] = [];
   const waits: { readonly until: number; readonly resolve: () => void }[] = [];
   let nowMs = NOW_MS;
@@ -39,6 +39,7 @@ function recorderBench() {
     isolateId: 'isolate-1',
     now: () => nowMs,
     random: { next: () => 0.5 },
+    hasManyIsolates: () => hasManyIsolates,
     wait,
   });
   let leaders = 0;
@@ -506,4 +507,20 @@ describe('live tails', () => {
     await pass(3_000);
     expect(sent().map(({ lines, skipped }) => [lines.length, skipped])).toEqual([[200, 800]]);
   });
+});
+
+it.each([
+  [false, [1, 11, 21, 31, 41]],
+  [true, [10, 30, 40]],
+])('with many isolates = %s, a new one reports after %j s', async (hasManyIsolates, expected) => {
+  const { recorder, context, arrived, pass, wantEvery } = recorderBench(hasManyIsolates);
+  const record = { route: 'r', pool: 'p', backend: 'b', status: 200, cache: 'hit', durationMs: 1 };
+  wantEvery(10_000, 1_000, { quietMs: 20_000 });
+  const seconds: number[] = [];
+  for (let second = 0; second < 45; second++) {
+    for (let n = 0; n < 5; n++) recorder.request({ ...record, endedAt: NOW_MS + 1_000 * second }, context);
+    await pass(1_000);
+    if (arrived.length > seconds.length) seconds.push(second + 1);
+  }
+  expect(seconds).toEqual(expected);
 });

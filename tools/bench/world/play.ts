@@ -2,14 +2,14 @@
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { billOfAccount } from '../../cost/bill.ts';
 import { startMeter } from '../../cost/measure/testbed.ts';
-import { REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
+import { CACHE_MS, REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
 import type { ObjectCalls, RequestOutcome, WorldResult } from '../../cost/meter/world-protocol.ts';
 import { quantile } from '../support/statistics.ts';
 import { runOf, type Site } from './traffic.ts';
 
 export interface Hits {
   readonly count: number;
-  /** The share that waited for no round trip. This and the quantiles are NaN without hits. */
+  /** The share that waited for no round trip, and for at most one call of their data center's cache. This and the quantiles are NaN without hits. */
   readonly atOnce: number;
   readonly p50Ms: number;
   readonly p90Ms: number;
@@ -80,7 +80,7 @@ function hitsAmong(seen: readonly ObservedRequest[]): Hits {
   const waits = seen.filter(({ outcome }) => outcome === 'hit').map(({ waitMs }) => waitMs);
   return {
     count: waits.length,
-    atOnce: waits.filter((ms) => ms === 0).length / waits.length,
+    atOnce: waits.filter((ms) => ms <= CACHE_MS).length / waits.length,
     p50Ms: quantile(waits, 0.5),
     p90Ms: quantile(waits, 0.9),
     p99Ms: quantile(waits, 0.99),

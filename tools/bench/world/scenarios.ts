@@ -23,12 +23,15 @@ export interface Scenario {
 
 /** Cloudflare's soft limit for one object (durable-objects/platform/limits). */
 const CALLS_MAX = 1_000;
-const CEILING_GOAL = 10_000;
+const CEILING_GOAL = 100_000;
+/** A run takes minutes at this rate. */
+const CEILING_RPS = 50_000;
 
 const PAGE: Page = { maxAge: 3_600, bytes: 8_000, takesMs: 100 };
 const pagesOf = (count: number, page: Partial<Page> = {}): Page[] =>
   Array.from({ length: count }, () => ({ ...PAGE, ...page }));
 
+const LONG_BOUNDS = { boundMs: 60_000, configMs: 60_000 };
 const SITE = { dataCenters: DATA_CENTERS, postShare: 0, warmUpSeconds: 10 };
 
 function inMemory(quick: boolean): Site {
@@ -47,13 +50,32 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
+    name: 'warm',
+    summary:
+      '10 requests/s for ten such pages: as they are, with keepWarm, bounds of 60 s, and nearer replicas (not with --quick)',
+    async run({ quick, play }) {
+      if (quick) return [];
+      const site = { ...inMemory(false), pages: pagesOf(10), preloaded: 10 };
+      const playWith = (settings: ConfigDocument) => play(site, { ...MEASURED_CONFIG, ...settings });
+      const cold = await playWith({});
+      const warm = await playWith({ staleness: { keepWarm: true } });
+      await playWith({ staleness: LONG_BOUNDS });
+      const near = await playWith({ shards: { regions: ['enam', 'weur', 'apac'] } });
+      return [
+        // The goal is $29, rounded.
+        row('10 requests/s, ten pages: bill for a month', cold.bill.total, '$', '≤', 29.5),
+        row('with keepWarm: hits without a wait', warm.hits.atOnce, 'ratio', '≥', 0.97),
+        row('with keepWarm: p90 of hits', warm.hits.p90Ms, 'ms', '≤', 0),
+        row('with keepWarm: bill for a month', warm.bill.total, '$', '≤', 45),
+        row('with replicas in enam, weur and apac: p90 of hits', near.hits.p90Ms, 'ms', '≤', cold.hits.p90Ms),
+      ];
+    },
+  },
+  {
     name: 'bounds',
     summary: 'the same with staleness bounds of 60 s',
     async run({ quick, play }) {
-      const { hits } = await play(inMemory(quick), {
-        ...MEASURED_CONFIG,
-        staleness: { boundMs: 60_000, configMs: 60_000 },
-      });
+      const { hits } = await play(inMemory(quick), { ...MEASURED_CONFIG, staleness: LONG_BOUNDS });
       return [row('the same with bounds of 60 s: hits without a wait', hits.atOnce, 'ratio', '≥', 0.9)];
     },
   },
@@ -73,17 +95,18 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'ceiling',
-    summary: 'ever more traffic for 20 pages; the most popular one expires, and its origin takes a second',
+    summary:
+      '50,000 requests/s (--quick: 500) for 20 pages; the most popular one expires, and its origin takes a second',
     async run({ quick, play }) {
       const pages = [{ ...PAGE, maxAge: quick ? 11 : 14, takesMs: 1_000 }, ...pagesOf(19)];
-      const steps: Step[] = [];
-      for (let rps: number | null = 500; rps !== null; rps = quick ? null : nextRate(steps)) {
-        const { objects } = await play({ ...SITE, rps, pages, preloaded: 20, seconds: quick ? 4 : 10 });
-        steps.push({ rps, peak: objects[0]?.peak ?? 0 });
-      }
-      const how = steps.some(({ peak }) => peak > CALLS_MAX) ? 'interpolated' : 'extrapolated';
-      const figure = `traffic at which the first object passes 1,000 calls/s, ${how}`;
-      return [row(figure, ceilingOf(steps), '/s', '≥', CEILING_GOAL)];
+      const rps = quick ? 500 : CEILING_RPS;
+      const { objects } = await play({ ...SITE, rps, pages, preloaded: 20, seconds: quick ? 4 : 10 });
+      const ceiling = (rps * CALLS_MAX) / (objects[0]?.peak ?? 0);
+      const figure = 'traffic at which the first object passes 1,000 calls/s, extrapolated';
+      // At a low rate most calls are those of the data centers, which do not grow with it.
+      return [
+        quick ? row(`${figure}, at least`, ceiling, '/s') : row(figure, ceiling, '/s', '≥', CEILING_GOAL),
+      ];
     },
   },
   {
@@ -142,27 +165,3 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
 ];
-
-interface Step {
-  readonly rps: number;
-  /** Calls in the busiest second of any object. */
-  readonly peak: number;
-}
-
-/**
- * A run takes real time in proportion to its calls, so the next one is at twice the expected ceiling, and at the goal
- * at most. Null: the limit was passed, or the goal was played.
- */
-export function nextRate(steps: readonly Step[]): number | null {
-  const { rps = 0, peak = 0 } = steps.at(-1) ?? {};
-  if (peak > CALLS_MAX || rps >= CEILING_GOAL) return null;
-  return Math.min(CEILING_GOAL, 500 * Math.ceil((2 * ceilingOf(steps)) / 500));
-}
-
-/** Between the last two steps if the limit was passed there; otherwise in proportion to the last step. */
-export function ceilingOf(steps: readonly Step[]): number {
-  const none = { rps: 0, peak: 0 };
-  const last = steps.at(-1) ?? none;
-  const before = last.peak > CALLS_MAX ? (steps.at(-2) ?? none) : none;
-  return before.rps + ((last.rps - before.rps) * (CALLS_MAX - before.peak)) / (last.peak - before.peak);
-}

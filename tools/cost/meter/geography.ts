@@ -34,6 +34,9 @@ const ROUND_TRIP_MS: Readonly<Record<SimulatedRegion, readonly number[]>> = {
 /** Time passes in steps of this length, since each step takes real time. */
 export const GRAIN_MS = 10;
 
+/** How long each call of a data center's cache takes. */
+export const CACHE_MS = 10;
+
 export const roundTripMs = (from: SimulatedRegion, to: SimulatedRegion): number =>
   ROUND_TRIP_MS[from][REGION_NAMES.indexOf(to)] as number;
 

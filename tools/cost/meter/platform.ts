@@ -2,7 +2,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { hexOf } from '../../../core/hex.ts';
 import { seededRandom } from '../../../core/random.ts';
-import { now, recordActivity } from './virtual-time.ts';
+import { CACHE_MS } from './geography.ts';
+import { now, pause, recordActivity } from './virtual-time.ts';
 
 const centers = new AsyncLocalStorage<number>();
 
@@ -18,8 +19,13 @@ interface Entry {
 }
 
 const entries = new Map<string, Entry>();
+let latencyMs = 0;
 
-/** A fake cache that replies at once, keeps a response for its `max-age`, and evicts nothing. */
+export function enableCacheLatency(): void {
+  latencyMs = CACHE_MS;
+}
+
+/** A fake cache whose reads miss all that happens while they take their time. It keeps a response for its `max-age`, and evicts nothing. */
 function cacheNamed(name: string) {
   const keyOf = (request: RequestInfo | URL): string =>
     `${currentCenter()} ${name} ${request instanceof Request ? request.url : request}`;
@@ -27,6 +33,7 @@ function cacheNamed(name: string) {
     async match(request: RequestInfo | URL): Promise<Response | undefined> {
       recordActivity();
       const entry = entries.get(keyOf(request));
+      if (latencyMs > 0) await pause(latencyMs);
       if (entry === undefined || now() >= entry.expiresAt) return undefined;
       return new Response(entry.body, { headers: entry.headers });
     },
@@ -35,6 +42,7 @@ function cacheNamed(name: string) {
       const seconds = Number(/\bmax-age=(\d+)/.exec(headers.get('cache-control') ?? '')?.[1] ?? 0);
       const body = await response.arrayBuffer();
       recordActivity();
+      if (latencyMs > 0) await pause(latencyMs);
       entries.set(keyOf(request), { body, headers, expiresAt: now() + 1_000 * seconds });
     },
     delete: async (request: RequestInfo | URL): Promise<boolean> => entries.delete(keyOf(request)),

@@ -11,7 +11,7 @@ import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
 import { deliverCall, enableFaults, enableLatency, fetchFromOrigin, takeObjectCalls } from './network.ts';
-import { inCenter, installFakeCaches, installSeededRandom } from './platform.ts';
+import { enableCacheLatency, inCenter, installFakeCaches, installSeededRandom } from './platform.ts';
 import { isVersioned } from './versioned-page.ts';
 import { advanceTo, now, recordActivity, START_MS, useTimeSteps } from './virtual-time.ts';
 import type { RequestOutcome, WorldRequest, WorldResult, WorldRun, WorldTarget } from './world-protocol.ts';
@@ -42,6 +42,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   installSeededRandom(seed);
   useTimeSteps(GRAIN_MS);
   enableLatency();
+  enableCacheLatency();
   if (run.faults) enableFaults(run.faults, seed);
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;

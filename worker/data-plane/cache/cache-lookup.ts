@@ -6,10 +6,12 @@ import { bypassReason } from '../../../core/cache/bypass.ts';
 import { isPattern } from '../../../core/glob.ts';
 import { isForwardingHeader } from '../../../core/http/forwarding/forward-fields.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { keyOfPosts } from '../../isolate/uncacheable-keys.ts';
 import { hasBody, type RequestContext } from '../request/request-context.ts';
 import type { CacheResult, KeyedLookup } from './cache-result.ts';
+import { keepWarm } from './keep-warm.ts';
 import { heldBytesMax } from './large-copies.ts';
 import { lookUp } from './look-up.ts';
 import { lookUpInMemory } from './memory-lookup.ts';
@@ -26,9 +28,11 @@ export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheR
   const bypass = bypassOf(ctx);
   if (bypass !== null) return finishLookup(ctx, bypass);
   const keyed = keyedLookupOf(ctx);
-  const memoryHit = allowsCopies(route.cache.consistency)
-    ? lookUpInMemory(ctx, keyed, ctx.startedAt, true)
-    : null;
+  const usesCopies = allowsCopies(route.cache.consistency);
+  // Outside Cloudflare the objects are on the same machine.
+  if (ctx.snapshot.config.staleness.keepWarm && usesCopies && isOnCloudflare(ctx.request))
+    keepWarm(ctx, keyed.key);
+  const memoryHit = usesCopies ? lookUpInMemory(ctx, keyed, ctx.startedAt, true) : null;
   if (memoryHit === null || memoryHit.chunks !== undefined)
     return finishLookup(ctx, withBody(ctx, keyed, memoryHit ?? lookUpInShard(ctx, keyed)));
   state.cache = 'hit';

@@ -5,14 +5,20 @@
 
 import type { ValidityExtension } from '../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
+import { selectStored } from '../../../core/cache/serving/select-stored.ts';
+import { selectingFields } from '../../../core/http/caching/vary.ts';
 import type { SharedSource } from '../../../core/replication/client/copy-freshness.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { PlatformCopy } from '../../isolate/platform-cache.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { stageState } from '../request/stage-state.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
+
+/** The name of the entry for a request's variant, if another variant has that of its key. */
+const ownEntries = stageState<string>();
 
 /**
  * For reads with bounded staleness. A hit is also put into the isolate's memory. Returns null if the shard must be
@@ -26,7 +32,14 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   // Without recent contact with the shard no copy could be used, so the lookup is skipped.
   if (!edge.copyFreshness.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
     return null;
-  const copy = await edge.platformCache.find(key);
+  let copy = await edge.platformCache.find(key);
+  // The first variant has the key's entry, and shows by which headers the others are named.
+  if (copy !== null && selectStored([copy.stored], { fields, keyParts }) === null) {
+    const vary = copy.stored.vary.map(([name]) => name);
+    const variant = JSON.stringify([keyParts, selectingFields(vary, fields)]);
+    ownEntries.set(ctx.state, variant);
+    copy = await edge.platformCache.find(key, variant);
+  }
   const nowMs = edge.now();
   if (copy === null || copy.groupId !== groupId) return null;
   const { stored, body, ...source } = copy;
@@ -65,7 +78,7 @@ function memoryValidityOf(
 
 /** Stores a copy of what a bounded read of the shard returned. */
 export function storeInDatacenter(
-  { edge, executionCtx }: RequestContext,
+  { edge, executionCtx, state }: RequestContext,
   key: string,
   { groupId, bookmark, copy }: Lookup,
   { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,
@@ -73,5 +86,15 @@ export function storeInDatacenter(
   if (copy === undefined || !edge.platformCache.isAvailable) return;
   const { appliedT, boundMs, marks, endsT } = copy;
   const entry = { stored, body, groupId, place: bookmark, appliedT, boundMs, marks, endsT };
-  executionCtx.waitUntil(edge.platformCache.keep(key, entry));
+  executionCtx.waitUntil(edge.platformCache.keep(key, entry, ownEntries.get(state)));
+}
+
+/** The names in the Vary of a response that other isolates of the data center probably miss at the same moment. */
+export function contestedVary(
+  { edge, snapshot }: RequestContext,
+  key: string,
+): readonly string[] | undefined {
+  return edge.refreshAhead.hasNeighbors(edge.now())
+    ? edge.memory(snapshot.config.l1.bytesMax).lapsedVary(key)
+    : undefined;
 }

@@ -5,7 +5,6 @@
 
 import { lengthOf, type Segments } from '../../../core/cache/coalescing/segments.ts';
 import type { MemoryLookupRequest } from '../../../core/cache/memory/memory-tier.ts';
-import { isFreshEnough } from '../../../core/cache/memory/refresh-ahead.ts';
 import { freshUntil, type ValidityExtension } from '../../../core/cache/memory/reply-cache.ts';
 import { isScopePart } from '../../../core/cache/route-scope.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
@@ -15,7 +14,6 @@ import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { Lookup } from '../../shards/cache-client.ts';
-import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { WriteOutcome } from '../../shards/send-command.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
 import { INLINE_BODY_BYTES } from '../../shards/staging.ts';
@@ -23,7 +21,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { storeInDatacenter } from './datacenter-lookup.ts';
 import { canServeCachedBody, hitOfCopy } from './large-copies.ts';
-import { lookUp } from './look-up.ts';
+import { renewCopies } from './renew-copies.ts';
 
 /** How long a copy stays usable. `expiresAt` is when it becomes stale, by this isolate's clock. */
 function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: number): ValidityExtension {
@@ -37,51 +35,11 @@ function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: numb
 }
 
 /**
- * Records what a lookup reply reveals about recent changes in its shard, which extends the validity of copies from that
- * shard.
- */
-export function recordShardContact(edge: Edge, lookup: Lookup, sentAt: number): void {
-  const { groupId, copy, bookmark, ageMs, boundMs } = lookup;
-  if (copy === undefined || ageMs === null) return;
-  const until = copyUsableUntil(sentAt, boundMs, ageMs);
-  edge.copyFreshness.recordRead(groupId, copy, bookmark, until);
-  edge.refreshAhead.recordReply(groupId, { requestedAt: sentAt, until, boundMs }, edge.now());
-}
-
-/**
  * Counts a hit on a copy, and revalidates all copies from its shard in the background if that is due (refresh-ahead).
  */
 function revalidateAheadIfDue(ctx: RequestContext, groupId: string | undefined, nowMs: number): void {
   if (groupId !== undefined && ctx.edge.refreshAhead.recordHitAndCheckDue(groupId, nowMs)) {
-    ctx.executionCtx.waitUntil(revalidateCopies(ctx, groupId));
-  }
-}
-
-/**
- * Any lookup in the replica group revalidates all of its copies. This one transfers no body and takes no lease. A group
- * that is quiesced, or has one replica, sends no heartbeats and serves bounded reads from an ever older state, so its
- * primary must confirm.
- */
-async function revalidateCopies(ctx: RequestContext, groupId: string): Promise<void> {
-  const { edge, snapshot, keyedUrl } = ctx;
-  const group = groupOfKey(snapshot.shardMap, keyedUrl.key);
-  // The key has moved to another shard, so its copy expires, and its lookup would reveal nothing about the other
-  // copies.
-  if (group.groupId !== groupId) return;
-  const hasBackups = group.members.length > 1;
-  for (const level of hasBackups ? (['bounded', 'linearizable'] as const) : (['linearizable'] as const)) {
-    const sentAt = edge.now();
-    const lookup = await lookUp(ctx, {
-      level,
-      method: 'HEAD',
-      fields: [],
-      keyParts: [],
-      fallback: null,
-      seenT: edge.copyFreshness.lastSeenChangeAt(groupId),
-    });
-    if (lookup.type !== 'decision') return;
-    recordShardContact(edge, lookup, sentAt);
-    if (isFreshEnough(lookup)) return;
+    ctx.executionCtx.waitUntil(renewCopies(ctx, groupId, ctx.keyedUrl.key));
   }
 }
 

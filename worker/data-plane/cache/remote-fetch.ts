@@ -2,17 +2,20 @@
 // waits for a fetch that another isolate makes. The shard's primary holds its lookup open until the fetch ends (a long
 // poll).
 //
-// When a popular response expires, that would still be a call from every isolate. So a leader that waits at the shard
+// When a popular response expires, that would still be a call from every isolate. So the request that calls the shard
 // leaves a notice, a short-lived entry in its data center's cache, and the other isolates there wait for the copy that
-// it will store. A notice only makes requests wait: the usual rules decide whether the copy may be used.
+// it will store. Isolates that had the response in memory elect that request before it calls, for each variant. A notice
+// only makes requests wait: the usual rules decide whether the copy may be used.
 
 import {
   type AwaitedVariant,
   awaitsSame,
   readAwaitedVariant,
+  variantAwaitedBy,
   type WaitingRequest,
 } from '../../../core/cache/coalescing/awaited-variant.ts';
 import { type FlightWaiter, noticePauseMs } from '../../../core/cache/coalescing/flight-waiter.ts';
+import { winsElection } from '../../../core/data-center.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
@@ -22,7 +25,7 @@ import type { HeldLookup, Lookup, LookupOptions } from '../../shards/cache-clien
 import { groupOfKey } from '../../shards/group-of-key.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
-import { lookUpInDatacenter } from './datacenter-lookup.ts';
+import { contestedVary, lookUpInDatacenter } from './datacenter-lookup.ts';
 
 /** How often a leader signals to the other requests of its isolate that it is alive. */
 const HEARTBEAT_MS = 50;
@@ -30,6 +33,8 @@ const HEARTBEAT_MS = 50;
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 /** The notice stays this much longer than the hold, so that the copy is there first. */
 const COPY_WRITE_MS = 50;
+/** The first winner may get the lease and the second the copy. If there is still none, the response cannot be shared. */
+const ELECTIONS_MAX = 3;
 
 export type RemoteWaitResult =
   | { readonly type: 'looked-up'; readonly lookup: Lookup; readonly sentAt: number }
@@ -48,6 +53,12 @@ export class RemoteFetch {
   /** Whether another isolate has left a notice. */
   #notice: 'unknown' | 'same-variant' | 'none' = 'unknown';
   #polls = 0;
+  /** The variant that the isolate's neighbors probably miss too. */
+  readonly #contested: AwaitedVariant | null;
+  /** The name of its notice. A response without Vary has that of its key. */
+  readonly #noticeName: string;
+  #elections = 0;
+  #hasClaim = false;
   /** After a held lookup has failed, the request polls instead, which fails over to another replica. */
   #mayHold = true;
 
@@ -56,6 +67,9 @@ export class RemoteFetch {
     this.#keyed = keyed;
     this.#waiter = wait;
     this.#request = request;
+    const vary = contestedVary(ctx, keyed.key);
+    this.#contested = vary ? variantAwaitedBy(request(), vary) : null;
+    this.#noticeName = vary?.length ? (this.#contested?.id ?? '') : '';
   }
 
   /** True if another isolate's fetch is known. Otherwise the shard must be queried first. */
@@ -75,9 +89,9 @@ export class RemoteFetch {
 
   /**
    * Reads the notice. Returns the variant that another isolate of the data center waits for, if this request needs the
-   * same and could use its copy.
+   * same and could use its copy. With `mayClaim`, null means that this request calls the shard for the others.
    */
-  async findVariantAwaitedInDatacenter(): Promise<AwaitedVariant | null> {
+  async findVariantAwaitedInDatacenter(mayClaim = false): Promise<AwaitedVariant | null> {
     const { edge, snapshot } = this.#ctx;
     const { key } = this.#keyed;
     this.#notice = 'none';
@@ -86,8 +100,9 @@ export class RemoteFetch {
     // Isolates with little traffic are too few to matter, and skip the check.
     if (!edge.refreshAhead.isInUse(groupId, edge.now()) || !edge.copyFreshness.mayShare(groupId, edge.now()))
       return null;
-    const variant = readAwaitedVariant((await edge.platformCache.findNotice(key, 'awaited')) ?? '');
-    if (variant === null) return null;
+    const variant = (await this.#readNotice()) ?? (mayClaim ? await this.#elect() : null);
+    // The requests of the isolate that has won wait for each other as usual.
+    if (variant === null || variant.claimant === edge.isolateId) return null;
     if (!awaitsSame(this.#request(), variant)) {
       // Notices of two variants must not replace each other in turns.
       this.#variant = null;
@@ -95,6 +110,45 @@ export class RemoteFetch {
     }
     this.#notice = 'same-variant';
     return variant;
+  }
+
+  /** Call when the lookup has ended. */
+  withdrawClaim(): void {
+    if (this.#hasClaim) this.#ctx.executionCtx.waitUntil(this.#clearNotice());
+  }
+
+  /** Returns the variant if another isolate has won. */
+  async #elect(): Promise<AwaitedVariant | null> {
+    const variant = this.#contested;
+    if (variant === null || this.#elections++ >= ELECTIONS_MAX) return null;
+    const { isolateId, now } = this.#ctx.edge;
+    const ballot = {
+      claim: (claimant: string) => this.#leaveNotice(JSON.stringify({ ...variant, claimant }), 1),
+      // A notice without a claimant is that of a request that waits at the shard already.
+      claimant: () => this.#readNotice().then((notice) => (notice ? (notice.claimant ?? '') : undefined)),
+    };
+    this.#hasClaim = await winsElection(isolateId, ballot, { now, sleep });
+    return this.#hasClaim ? null : variant;
+  }
+
+  async #readNotice(): Promise<AwaitedVariant | null> {
+    const text = await this.#ctx.edge.platformCache.findNotice(this.#keyed.key, 'awaited', this.#noticeName);
+    return readAwaitedVariant(text ?? '');
+  }
+
+  #leaveNotice(text: string, seconds: number): Promise<void> {
+    return this.#ctx.edge.platformCache.leaveNotice(
+      this.#keyed.key,
+      'awaited',
+      text,
+      seconds,
+      this.#noticeName,
+    );
+  }
+
+  async #clearNotice(): Promise<void> {
+    await sleep(COPY_WRITE_MS);
+    await this.#leaveNotice('', 1);
   }
 
   /** Waits for a while. Call it only if `isKnown`. */
@@ -109,7 +163,10 @@ export class RemoteFetch {
     await this.#withHeartbeat(sleep(pauseMs).then(() => true));
     if ((await this.findVariantAwaitedInDatacenter()) !== null) return NOTHING;
     const hit = await lookUpInDatacenter(this.#ctx, this.#keyed);
-    return hit === null ? NOTHING : { type: 'copied', hit };
+    if (hit !== null) return { type: 'copied', hit };
+    if (this.#contested !== null)
+      await this.#withHeartbeat(this.findVariantAwaitedInDatacenter(true).then(() => true));
+    return NOTHING;
   }
 
   async #waitAtShard(options: LookupOptions, token: FillToken): Promise<RemoteWaitResult> {
@@ -130,13 +187,9 @@ export class RemoteFetch {
   }
 
   async #publishNotice(variant: AwaitedVariant, holding: Promise<HeldLookup>): Promise<void> {
-    const { platformCache } = this.#ctx.edge;
-    const { key } = this.#keyed;
-    await platformCache.leaveNotice(key, 'awaited', JSON.stringify(variant), NOTICE_SECONDS);
+    await this.#leaveNotice(JSON.stringify(variant), NOTICE_SECONDS);
     // The next held lookup renews the notice.
-    if ((await holding).type === 'fetching') return;
-    await sleep(COPY_WRITE_MS);
-    await platformCache.leaveNotice(key, 'awaited', '', 1);
+    if ((await holding).type !== 'fetching') await this.#clearNotice();
   }
 
   /** Awaits `work` while sending heartbeats. Returns null if the request should stop waiting before it is done. */

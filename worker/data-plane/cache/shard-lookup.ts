@@ -44,10 +44,11 @@ import { joinFlight, rangeFromFlight, WAIT } from './join-flight.ts';
 import { withBodyInMemory } from './large-copies.ts';
 import { releaseLeaseInBackground } from './lease.ts';
 import { lookupOptionsOf, sendLookup } from './look-up.ts';
-import { cacheHitInMemory, lookUpInMemory, recordShardContact } from './memory-lookup.ts';
+import { cacheHitInMemory, lookUpInMemory } from './memory-lookup.ts';
 import { retryInvalidations } from './purge-keys.ts';
 import { toCacheResult } from './read-lookup.ts';
 import { RemoteFetch } from './remote-fetch.ts';
+import { adoptRenewal, recordShardContact } from './renew-copies.ts';
 import { bypassShard } from './shard-bypass.ts';
 import { staleWhileOtherRevalidates } from './stale-turns.ts';
 
@@ -60,15 +61,24 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   const mayUseCopies =
     allowsCopies(route.cache.consistency) && edge.flights.findBusyOrLocal(flightKey, edge.now()) === null;
   const datacenterHit =
-    mayUseCopies && edge.platformCache.isAvailable
-      ? ((await lookUpInDatacenter(ctx, keyed)) ?? (await staleWhileOtherRevalidates(ctx, keyed)))
-      : null;
+    mayUseCopies && edge.platformCache.isAvailable ? await lookUpAmongNeighbors(ctx, keyed) : null;
   if (datacenterHit !== null) return datacenterHit;
   const isRangeRequest = isPartialRequest({ method, fields });
   const rangeHit = isRangeRequest ? await rangeFromFlight(ctx, keyed) : null;
   if (rangeHit === null) return new ShardLookup(ctx, keyed, flightKey, isRangeRequest).run();
   advanceBookmark(ctx, rangeHit.confirmation);
   return rangeHit.hit;
+}
+
+async function lookUpAmongNeighbors(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {
+  const { edge, snapshot } = ctx;
+  const { groupId } = groupOfKey(snapshot.shardMap, keyed.key);
+  if (edge.refreshAhead.hasNeighbors(edge.now()) && !edge.copyFreshness.mayShare(groupId, edge.now())) {
+    await adoptRenewal(ctx, groupId);
+    const renewed = lookUpInMemory(ctx, keyed, edge.now());
+    if (renewed !== null) return renewed;
+  }
+  return (await lookUpInDatacenter(ctx, keyed)) ?? staleWhileOtherRevalidates(ctx, keyed);
 }
 
 /** After the shard's reply, the request has its result, waits, or may join a fetch at once. */
@@ -113,6 +123,14 @@ class ShardLookup {
   }
 
   async run(): Promise<CacheResult> {
+    try {
+      return await this.#run();
+    } finally {
+      this.#otherIsolateFetch.withdrawClaim();
+    }
+  }
+
+  async #run(): Promise<CacheResult> {
     const { edge, route } = this.#ctx;
     const wait = this.#waiter;
     const beganAt = edge.now();
@@ -148,7 +166,7 @@ class ShardLookup {
     const variant =
       localVariant !== null && awaitsSame(this.#waitingRequest(), localVariant)
         ? localVariant
-        : await this.#otherIsolateFetch.findVariantAwaitedInDatacenter();
+        : await this.#otherIsolateFetch.findVariantAwaitedInDatacenter(true);
     if (variant === null) return;
     this.#waiter.join(edge.now());
     this.#waiter.announceVariant(variant);

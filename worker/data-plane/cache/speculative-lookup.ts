@@ -17,7 +17,7 @@ import {
   speculativeLookups,
 } from '../request/speculative-result.ts';
 import { bypassOf, keyedLookupOf } from './cache-lookup.ts';
-import { lookUpInDatacenter } from './datacenter-lookup.ts';
+import { contestedVary, lookUpInDatacenter } from './datacenter-lookup.ts';
 import { lookupOptionsOf, sendLookup } from './look-up.ts';
 import { lookUpInMemory } from './memory-lookup.ts';
 import { sessionOf } from './shard-lookup.ts';
@@ -45,6 +45,8 @@ async function lookUpSpeculatively(
   const isInstalledSnapshot = snapshot === edge.snapshots.peek();
   const mayUseCopies = isInstalledSnapshot && allowsCopies(consistency);
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
+  // The data center makes one call for such a response, and confirms the configuration sooner than a shard.
+  if (mayUseCopies && contestedVary(ctx, keyed.key)) return null;
   if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;

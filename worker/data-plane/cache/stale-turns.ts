@@ -2,6 +2,8 @@
 // stale response, while the others serve their stale copy. They coordinate through a short-lived entry in the data
 // center's cache. Otherwise all of them would call the primary in the second in which a popular response goes stale.
 
+import { winsElection } from '../../../core/data-center.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';
 import { lookUpInMemory } from './memory-lookup.ts';
@@ -18,11 +20,17 @@ export async function staleWhileOtherRevalidates(
   keyed: KeyedLookup,
 ): Promise<CacheHit | null> {
   const { edge, executionCtx } = ctx;
-  const { platformCache, isolateId } = edge;
+  const { platformCache, isolateId, now } = edge;
   if (lookUpInMemory(ctx, keyed, edge.now(), true) === null) return null;
   const revalidator = await platformCache.findNotice(keyed.key, 'stale');
   // The copy may have expired meanwhile.
   if (revalidator !== null && revalidator !== isolateId) return lookUpInMemory(ctx, keyed, edge.now(), true);
-  executionCtx.waitUntil(platformCache.leaveNotice(keyed.key, 'stale', isolateId, TURN_SECONDS));
+  const ballot = {
+    claim: (id: string) => platformCache.leaveNotice(keyed.key, 'stale', id, TURN_SECONDS),
+    claimant: async () => (await platformCache.findNotice(keyed.key, 'stale')) ?? undefined,
+  };
+  if (!edge.refreshAhead.hasNeighbors(now())) executionCtx.waitUntil(ballot.claim(isolateId));
+  else if (!(await winsElection(isolateId, ballot, { now, sleep })))
+    return lookUpInMemory(ctx, keyed, now(), true);
   return null;
 }

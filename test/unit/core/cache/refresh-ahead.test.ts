@@ -18,7 +18,7 @@ function play(perSecond: number, roundTripMs: number, ageMs = 500) {
     while (pendingSince.length > 0 && (pendingSince[0] as number) + roundTripMs <= nowMs) {
       const sentAt = pendingSince.shift() as number;
       until = sentAt + BOUND_MS - ageMs;
-      pace.recordReply('g', { requestedAt: sentAt, until, boundMs: BOUND_MS }, sentAt + roundTripMs);
+      pace.recordReply('g', { roundTripMs, until, boundMs: BOUND_MS }, sentAt + roundTripMs);
     }
     const waits = nowMs >= until;
     const renews = !waits && pace.recordHitAndCheckDue('g', nowMs);
@@ -55,7 +55,7 @@ describe('renewals in the background', () => {
 
   it('are made at most three times within a bound if the shard does not reply', () => {
     const pace = new RefreshAheadSchedule();
-    pace.recordReply('g', { requestedAt: -3_000, until: 2_000, boundMs: BOUND_MS }, 0);
+    pace.recordReply('g', { roundTripMs: 3_000, until: 2_000, boundMs: BOUND_MS }, 0);
     const due = Array.from({ length: BOUND_MS + 2 }, (_, nowMs) => pace.recordHitAndCheckDue('g', nowMs));
     expect(due.filter(Boolean)).toHaveLength(3);
   });

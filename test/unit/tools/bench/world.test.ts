@@ -3,11 +3,16 @@
 // @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
 import { play, type WorldRunResult } from '../../../../tools/bench/world/play.ts';
-import { ceilingOf, nextRate } from '../../../../tools/bench/world/scenarios.ts';
 import { runOf, type Site } from '../../../../tools/bench/world/traffic.ts';
 import { MEASURED_CONFIG, page } from '../../../../tools/cost/measure/events.ts';
 import { startMeter } from '../../../../tools/cost/measure/testbed.ts';
-import { GRAIN_MS, REGION_NAMES, regionOf, roundTripMs } from '../../../../tools/cost/meter/geography.ts';
+import {
+  CACHE_MS,
+  GRAIN_MS,
+  REGION_NAMES,
+  regionOf,
+  roundTripMs,
+} from '../../../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun } from '../../../../tools/cost/meter/world-protocol.ts';
 
 const PAGE = { maxAge: 3_600, bytes: 100, takesMs: 0 };
@@ -45,19 +50,6 @@ describe('the simulated world', () => {
     expect(runOf(SITE, 1)).toEqual(runOf(SITE, 1));
     expect(runOf(SITE, 2).visits).not.toEqual(runOf(SITE, 1).visits);
   });
-
-  it('finds the ceiling between the steps around it, or in proportion', () => {
-    const low = { rps: 500, peak: 400 };
-    expect(ceilingOf([low, { rps: 1_000, peak: 1_600 }])).toBe(750);
-    expect(ceilingOf([low])).toBe(1_250);
-    expect(ceilingOf([{ rps: 500, peak: 2_000 }])).toBe(250);
-  });
-
-  it('plays more traffic until the limit is passed, or the goal was played', () => {
-    const next = (rps: number, peak: number) => nextRate([{ rps, peak }]);
-    expect([next(500, 400), next(500, 1_000), next(500, 50)]).toEqual([2_500, 1_000, 10_000]);
-    expect([next(500, 1_001), next(10_000, 600)]).toEqual([null, null]);
-  });
 });
 
 describe('single requests in Oceania', () => {
@@ -90,8 +82,8 @@ describe('single requests in Oceania', () => {
   it('share copies within a data center, and not beyond it', () => {
     expect([regionOf(SYDNEY), regionOf(AUCKLAND)]).toEqual(['oc', 'oc']);
     expect(result.answers.slice(5, 7)).toEqual([
-      ['hit', 0],
-      ['hit', roundTripMs('oc', 'wnam')],
+      ['hit', CACHE_MS],
+      ['hit', CACHE_MS + roundTripMs('oc', 'wnam')],
     ]);
   });
 

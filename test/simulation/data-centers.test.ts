@@ -1,0 +1,90 @@
+// What the isolates of a data center share, and how long it stays in contact: the real edge in the world lab.
+// @module-tag slow
+import { describe, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { seededRandom } from '../../core/random.ts';
+import { MEASURED_CONFIG, page } from '../../tools/cost/measure/events.ts';
+import { startMeter } from '../../tools/cost/measure/testbed.ts';
+import { GRAIN_MS, roundTripMs } from '../../tools/cost/meter/geography.ts';
+import type { WorldRequest, WorldResult, WorldRun } from '../../tools/cost/meter/world-protocol.ts';
+
+const SYDNEY = 8;
+const KEEP_WARM = { ...MEASURED_CONFIG, staleness: { keepWarm: true } };
+
+async function play(run: Omit<WorldRun, 'seed'>, config: ConfigDocument = MEASURED_CONFIG) {
+  const meter = await startMeter('tools/cost/meter/world-worker.ts', config);
+  const visits = run.visits.toSorted(([a], [b]) => a - b);
+  const { answers, objects } = await meter
+    .post<WorldResult>('world', { ...run, visits, seed: 1 })
+    .finally(meter.stop);
+  const calls = (...methods: string[]) =>
+    objects.flatMap(({ byMethod }) => methods.map((name) => byMethod[name] ?? 0)).reduce((a, b) => a + b, 0);
+  return { answers: answers.filter((_, i) => (visits[i]?.[0] ?? 0) >= run.fromMs), calls };
+}
+
+describe('40 busy isolates', () => {
+  const ISOLATES = 40;
+  const LANGUAGES = ['de', 'en', 'fr'];
+  const [FROM_MS, UNTIL_MS] = [10_000, 16_000];
+
+  /** A page in three languages expires once while they are counted. Another page stays fresh. */
+  function crowdIn(centerOf: (isolate: number) => number): Omit<WorldRun, 'seed'> {
+    const { next } = seededRandom(1);
+    const url = `${page('/cached/a', 11)}&takesMs=300&vary=Accept-Language`;
+    const targets = [
+      ...LANGUAGES.map((language) => ({ url, headers: { 'accept-language': language } })),
+      { url: page('/cached/b', 3_600) },
+    ].map((target) => ({ method: 'GET' as const, ...target }));
+    const visits = targets.map((_, target): WorldRequest => [0, 0, target, 0]);
+    for (let isolate = 0; isolate < ISOLATES; isolate++) {
+      for (let atMs = 2_000; atMs < UNTIL_MS; atMs += GRAIN_MS * Math.ceil(10 * next()))
+        visits.push([atMs, isolate, Math.floor(targets.length * next()), 0]);
+    }
+    const centers = Array.from({ length: ISOLATES }, (_, isolate) => centerOf(isolate));
+    return { centers, targets, visits, fromMs: FROM_MS, untilMs: UNTIL_MS };
+  }
+
+  it('call the shard a few times for each variant of an expired page if they share a data center', async () => {
+    const [together, apart] = [
+      await play(crowdIn(() => SYDNEY)),
+      await play(crowdIn((n) => SYDNEY + 12 * n)),
+    ];
+    expect(together.answers.filter(([outcome]) => outcome !== 'hit')).toHaveLength(LANGUAGES.length);
+    expect(together.calls('lookup', 'awaitFill')).toBeLessThan(apart.calls('lookup', 'awaitFill') / 8);
+    expect(apart.calls('lookup', 'awaitFill')).toBeGreaterThan(ISOLATES * LANGUAGES.length);
+    const longest = ({ answers }: typeof apart) => Math.max(...answers.map(([, waitMs]) => waitMs));
+    expect(longest(together)).toBeLessThan(1.6 * longest(apart));
+  });
+});
+
+describe('a quiet data center', () => {
+  const visitsAt = (isolates: number, ...times: number[]): Omit<WorldRun, 'seed'> => ({
+    centers: Array.from({ length: isolates }, () => SYDNEY),
+    targets: [{ method: 'GET', url: page('/cached/a', 3_600) }],
+    visits: [0, 2_000, ...times].flatMap((atMs) =>
+      Array.from({ length: isolates }, (_, isolate): WorldRequest => [atMs + 130 * isolate, isolate, 0, 0]),
+    ),
+    fromMs: 10_000,
+    untilMs: Math.max(...times) + 2_000,
+  });
+
+  it('has hits without a round trip for 29 s after each request with keepWarm, and else not', async () => {
+    const run = visitsAt(1, 30_000, 58_000, 95_000);
+    const waits = async (config?: ConfigDocument) =>
+      (await play(run, config)).answers.map(([, waitMs]) => waitMs >= roundTripMs('oc', 'wnam'));
+    expect(await waits(KEEP_WARM)).toEqual([false, false, true]);
+    expect(await waits()).toEqual([true, true, true]);
+  });
+
+  it('is kept warm by one call at a time, however many isolates it has', async () => {
+    const [one, many] = [
+      await play(visitsAt(1, 25_000), KEEP_WARM),
+      await play(visitsAt(8, 25_000), KEEP_WARM),
+    ];
+    expect(many.answers).toEqual(Array.from({ length: 8 }, () => ['hit', 0]));
+    for (const method of ['snapshot', 'lookup']) {
+      expect(one.calls(method), method).toBeGreaterThan(3);
+      expect(many.calls(method), method).toBeLessThanOrEqual(2 * one.calls(method));
+    }
+  });
+});
