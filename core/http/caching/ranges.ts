@@ -42,7 +42,7 @@ export function requestedRanges(value: string, lengthBytes: number): RequestedRa
   }
   if (ranges.length === 0) return { type: 'unsatisfiable' };
   const isOrdered = areAscending(ranges);
-  if (!isOrdered && ranges.length > UNORDERED_RANGES_MAX) return IGNORED;
+  if (!isOrdered && given.length > UNORDERED_RANGES_MAX) return IGNORED;
   return isOrdered || areAscending([...ranges].sort((a, b) => a.first - b.first))
     ? { type: 'ranges', ranges }
     : IGNORED;

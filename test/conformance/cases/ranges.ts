@@ -92,8 +92,8 @@ export const RANGES: readonly ConformanceCase[] = [
     ['range', 'bytes=1-2,x'],
   ]),
   whole('range-overlap', 'RFC 9110 §14.2', 'overlapping ranges are ignored', [['range', 'bytes=0-9,5-13']]),
-  whole('range-many', 'RFC 9110 §14.2', 'a list of 17 ranges is ignored', [
-    ['range', `bytes=${Array.from({ length: 17 }, (_, i) => `${i}-${i}`).join(',')}`],
+  whole('range-many', 'RFC 9110 §14.2', 'a list of 17 descending ranges is ignored', [
+    ['range', `bytes=${Array.from({ length: 17 }, (_, i) => `${16 - i}-${16 - i}`).join(',')}`],
   ]),
   {
     id: 'range-head',
