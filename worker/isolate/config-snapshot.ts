@@ -8,7 +8,6 @@
 // their own timers: a promise that another request resolves may continue in the wrong context, or hang if that request
 // is cancelled.
 
-import { ELECTION_MS_MAX, winsElection } from '../../core/data-center.ts';
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
   areSame,
@@ -23,6 +22,7 @@ import { Backoff, type BackoffRange, isOverloaded, OVERLOAD_BACKOFF } from '../.
 import type { Random } from '../../core/random.ts';
 import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
+import { ELECTION_MS_MAX, winsElection } from '../../runtime/election.ts';
 import type { Background } from '../../runtime/waiting.ts';
 import type { NewestAsOf } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';

@@ -15,11 +15,11 @@ import {
   type WaitingRequest,
 } from '../../../core/cache/coalescing/awaited-variant.ts';
 import { type FlightWaiter, noticePauseMs } from '../../../core/cache/coalescing/flight-waiter.ts';
-import { winsElection } from '../../../core/data-center.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
 import type { FillToken } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
+import { winsElection } from '../../../runtime/election.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
 import type { HeldLookup, Lookup, LookupOptions } from '../../shards/cache-client.ts';
 import { groupOfKey } from '../../shards/group-of-key.ts';

@@ -1,15 +1,15 @@
 // Renews the isolate's copies of a shard's responses in the background, so that hits need not wait for the shard. On
-// Cloudflare one isolate calls for its whole data center (core/cache/memory/shared-renewal.ts).
+// Cloudflare one isolate calls for its whole data center (core/replication/client/shared-renewal.ts).
 
 import { isFreshEnough } from '../../../core/cache/memory/refresh-ahead.ts';
+import { copyUsableUntil } from '../../../core/replication/client/copy-freshness.ts';
 import {
   adoptedUntil,
   CLAIM_MS,
   nextRenewalStep,
   type SharedRenewal,
-} from '../../../core/cache/memory/shared-renewal.ts';
-import { winsElection } from '../../../core/data-center.ts';
-import { copyUsableUntil } from '../../../core/replication/client/copy-freshness.ts';
+} from '../../../core/replication/client/shared-renewal.ts';
+import { winsElection } from '../../../runtime/election.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { Lookup } from '../../shards/cache-client.ts';

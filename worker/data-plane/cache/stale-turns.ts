@@ -2,7 +2,7 @@
 // stale response, while the others serve their stale copy. They coordinate through a short-lived entry in the data
 // center's cache. Otherwise all of them would call the primary in the second in which a popular response goes stale.
 
-import { winsElection } from '../../../core/data-center.ts';
+import { winsElection } from '../../../runtime/election.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from './cache-result.ts';

@@ -2,9 +2,6 @@
 // for all, each that found the entry unclaimed writes its id, and the last one wins. An election only saves calls: if the
 // cache misbehaves, several win, or the others call when the claim has expired.
 
-/** The clocks of a data center's machines may differ by this much without breaking a staleness bound. */
-export const CLOCK_SLACK_MS = 200;
-
 export interface Ballot {
   claim(id: string): Promise<unknown>;
   /** The id in the entry, if there is one. */
