@@ -39,14 +39,17 @@ const READS = new Set(
  */
 export const isRead = (name: string): boolean => READS.has(name.toUpperCase());
 
-export const hasCommand = (name: string): boolean => Object.hasOwn(COMMANDS, name.toUpperCase());
+/** No property of `Object.prototype` has a name in upper case. */
+export const findCommand = (name: string): Command | undefined => COMMANDS[name.toUpperCase()];
+
+export const takes = ({ argumentsMin, argumentsMax }: Command, { length }: readonly string[]): boolean =>
+  length >= argumentsMin && length <= argumentsMax;
 
 /** Throws the Redis error that clients expect for an unknown command or a wrong number of arguments. */
 export function commandNamed(name: string, args: readonly string[]): Command {
-  const upper = name.toUpperCase();
-  const command = Object.hasOwn(COMMANDS, upper) ? COMMANDS[upper] : undefined;
+  const command = findCommand(name);
   if (command === undefined) throw unknownCommand(name, args);
-  if (args.length < command.argumentsMin || args.length > command.argumentsMax) throw wrongArguments(name);
+  if (!takes(command, args)) throw wrongArguments(name);
   return command;
 }
 

@@ -9,11 +9,7 @@ import type { Plan } from './restore-plan.ts';
 
 const GROUPS_AT_ONCE = 16;
 
-interface Counts {
-  readonly kept?: number;
-  readonly overwritten?: number;
-  readonly discarded?: number;
-}
+type Counts = Partial<Record<'kept' | 'overwritten' | 'discarded', number>>;
 
 /** Warns and returns no counts if the keys cannot be read, so that a file can be checked while a shard is lost. */
 export async function countExisting(plan: Plan, namespaces?: readonly string[]): Promise<Counts> {

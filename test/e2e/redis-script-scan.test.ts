@@ -81,6 +81,16 @@ describe('SCAN in a script', () => {
     ).toHaveLength(1_391);
   });
 
+  it('computes with the values of more pages than it has round trips', async () => {
+    const script = eachPage("local _ = redis.call('GET', key) + 1").replace(
+      'for _, key',
+      "redis.call('MGET', 'none', unpack(page[2])) for _, key",
+    );
+    expect(
+      await onBoth((client) => client.call(['EVAL', script, '0', 'MATCH', 'a:*1', 'COUNT', '1'])),
+    ).toHaveLength(130);
+  });
+
   it('refuses what is no cursor', async () => {
     for (const client of clients) {
       const reply = await client.call(['EVAL', "return redis.pcall('SCAN', 'x')", '0']);

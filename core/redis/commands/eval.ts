@@ -45,21 +45,10 @@ export function isValidKey(key: string): boolean {
   return key.length > 0 && key.length <= KEY_MAX_BYTES && isUtf8(key);
 }
 
-function run(
-  space: Keyspace,
-  args: readonly string[],
-  isReadOnly: boolean,
-  listings: Listings,
-): Resumable<Reply> {
+function run(space: Keyspace, all: readonly string[], isReadOnly: boolean, listings: Listings) {
   if (evaluate === undefined) throw new Error('The interpreter of scripts was not loaded');
-  const keys = keysIn(args);
-  return evaluate(space, {
-    text: args[0] ?? '',
-    keys,
-    args: args.slice(2 + keys.length),
-    isReadOnly,
-    listings,
-  });
+  const [text, keys] = [all[0] ?? '', keysIn(all)];
+  return evaluate(space, { text, keys, args: all.slice(2 + keys.length), isReadOnly, listings });
 }
 
 const evalCommand = (isReadOnly: boolean): Command => ({

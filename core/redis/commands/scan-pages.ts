@@ -19,7 +19,7 @@ export interface WantedRange {
   readonly limit: number;
 }
 
-const FIRST_LIMIT = 1_000;
+export const FIRST_LIMIT = 1_000;
 /** Each range costs another run, so they grow quickly. */
 const GROWTH = 8;
 
@@ -29,6 +29,8 @@ export class ScanPages {
   /** By pattern, the latest cursors of an unfinished iteration, with their names. */
   readonly open = new Map<string, [cursor: string, name: string][]>();
   wanted: WantedRange | null = null;
+  /** How many runs of the script have called SCAN. */
+  runs = 0;
   /** The size of all ranges. */
   bytes = 0;
   readonly #ranges: (KeyRange & Pick<WantedRange, 'pattern' | 'limit'>)[] = [];

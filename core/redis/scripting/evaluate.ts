@@ -39,6 +39,7 @@ export function* evaluate(space: Keyspace, call: ScriptCall): Resumable<Reply> {
   }
   const commands = new ScriptCommands(space, call.isReadOnly || hasNoWrites === true, call.listings);
   const checkpoint = space.checkpoint();
+  space.work.hasScript = true;
   try {
     const reply = yield* inTurns(space, commands, call, run(script));
     if (commands.missing.size > 0) throw new Abort('keys are missing');

@@ -1,7 +1,7 @@
 // Executes the commands that one run of a Lua script sends through `redis.call`. It checks that they are allowed,
 // charges the script's memory budget, and collects the keys that were not loaded so that the script can be rerun with them.
 import { Abort, allocate } from '../../lua/budget.ts';
-import { commandNamed, hasCommand, isRead } from '../command-table.ts';
+import { findCommand, isRead, takes } from '../command-table.ts';
 import { argumentSteps, type Command, FAILURE_STEPS, runCommand } from '../commands/command.ts';
 import { isScript, isValidKey, type Listings, needsListing } from '../commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../commands/keyspace.ts';
@@ -53,14 +53,9 @@ export class ScriptCommands {
     if (work.endsTurn()) yield;
     work.spend(CALL_STEPS + (name.length >> 3));
     const known = this.#commands.get(name);
-    if (known === undefined && /^(KEYS|SCAN)$/i.test(name))
-      return yield* this.#list(name.toUpperCase(), args);
+    if (!known && /^(KEYS|SCAN)$/i.test(name)) return yield* this.#list(name.toUpperCase(), args);
     try {
-      const command = known ?? this.#allowed(name, args);
-      if (args.length < command.argumentsMin || args.length > command.argumentsMax) {
-        throw new RedisError(WRONG_ARGUMENTS);
-      }
-      if (known === undefined) this.#commands.set(name, command);
+      const command = known && takes(known, args) ? known : this.#allowed(name, args);
       const keys = command.keysOf(args);
       if (this.#areLoaded(keys)) return yield* this.#metered(command, args, keys);
       return yield* runCommand(command, new Keyspace(new Map(), nowMs, random, () => true, work), args);
@@ -79,15 +74,13 @@ export class ScriptCommands {
     if (isScript([name]) || NOT_IN_SCRIPTS.test(name)) {
       throw new RedisError('ERR This Redis command is not allowed from script');
     }
-    if (!hasCommand(name)) throw new RedisError(UNKNOWN_COMMAND);
-    let command: Command;
-    try {
-      command = commandNamed(name, args);
-    } catch {
-      throw new RedisError(WRONG_ARGUMENTS);
-    }
-    if (!this.#isReadOnly || isRead(name) || ALSO_READS.test(name)) return command;
-    throw new RedisError('ERR Write commands are not allowed from read-only scripts.');
+    const command = findCommand(name);
+    if (command === undefined) throw new RedisError(UNKNOWN_COMMAND);
+    if (!takes(command, args)) throw new RedisError(WRONG_ARGUMENTS);
+    if (this.#isReadOnly && !isRead(name) && !ALSO_READS.test(name))
+      throw new RedisError('ERR Write commands are not allowed from read-only scripts.');
+    this.#commands.set(name, command);
+    return command;
   }
 
   #areLoaded(keys: readonly string[]): boolean {

@@ -3,13 +3,16 @@
 import { needsListing } from '../commands/eval.ts';
 import type { Keyspace } from '../commands/keyspace.ts';
 import { matching } from '../commands/pattern.ts';
-import type { ScanPages } from '../commands/scan-pages.ts';
+import { FIRST_LIMIT, type ScanPages } from '../commands/scan-pages.ts';
 import { boundary } from '../commands/score-order.ts';
 import type { Resumable } from '../commands/work.ts';
 import { scriptCursorOf } from '../scan-cursors.ts';
 
 const PAGE_STEPS = 200;
 const NAME_STEPS = 10;
+/** Each page takes memory, and may take a rerun for its keys. Beyond these numbers, pages are large whatever COUNT is. */
+const SMALL_PAGES_MAX = 1_000;
+const SMALL_RUNS_MAX = 32;
 
 export class ScriptScans {
   readonly #space: Keyspace;
@@ -23,11 +26,14 @@ export class ScriptScans {
     this.#space = space;
     this.#pages = pages;
     pages.open.clear();
+    pages.runs += 1;
   }
 
-  *page(cursor: string, pattern: string, count: number): Resumable<[cursor: string, keys: string[]]> {
+  *page(cursor: string, pattern: string, asked: number): Resumable<[cursor: string, keys: string[]]> {
     const { changes, work } = this.#space;
-    const { starts, open } = this.#pages;
+    const { starts, open, runs } = this.#pages;
+    const isLong = this.#issued.size > (runs > SMALL_RUNS_MAX ? 0 : SMALL_PAGES_MAX);
+    const count = isLong ? Math.max(asked, FIRST_LIMIT) : asked;
     const after = this.#issued.get(cursor) ?? starts.get(cursor);
     const range = this.#pages.find(pattern, cursor, after, count);
     if (range === undefined || after === undefined) throw needsListing(pattern);

@@ -116,10 +116,8 @@ export async function scan(store: RedisStore, [cursor = '', ...words]: readonly 
   const { namespace } = store.kv;
   const after = await nameIn(store, cursor);
   const { entries, upTo } = await store.kv.page(prefixOf(pattern), after, Math.min(count, PAGE_MAX));
-  const found = await filterOf(
-    store,
-    pattern,
-  )(entries.filter((entry) => kind === null || kindOf(metaOf(entry)) === kind));
+  const ofKind = entries.filter((entry) => kind === null || kindOf(metaOf(entry)) === kind);
+  const found = await filterOf(store, pattern)(ofKind);
   if (upTo === null) return ['0', found];
   const next =
     store.cursors === 'short'

@@ -10,9 +10,10 @@ import { finish, Paused, start } from '../../../../core/lua/pausing.ts';
 import { Table } from '../../../../core/lua/values.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
-import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
+import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
+import { ScanPages } from '../../../../core/redis/commands/scan-pages.ts';
 import { runToCompletion, TURN_STEPS } from '../../../../core/redis/commands/work.ts';
-import { runOne } from '../../../../core/redis/run.ts';
+import { runAsTransaction, runOne } from '../../../../core/redis/run.ts';
 import { replyOfValue } from '../../../../core/redis/scripting/conversions.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 import { redisLibrary } from '../../../../core/redis/scripting/redis-library.ts';
@@ -38,6 +39,42 @@ describe('a script at the limit of 0.2.0 has the same result, in short turns', {
       expect(space.work.spent - spent).toBeLessThan(2 * TURN_STEPS);
       if (next.done) return expect(digestOf(next.value, space)).toBe(digest);
     }
+  });
+});
+
+describe('0.2.0 ran it, and it still runs', { tags: 'slow' }, () => {
+  const names = (length: number, size: number) => Array.from({ length }, (_, i) => `${i}`.padEnd(size, 'x'));
+  const spaceWith = (members: readonly string[]) => {
+    const entry: Entry = { stored: { kind: 'set', value: new Set(members) }, leftMs: null };
+    return new Keyspace(new Map([['set', entry]]), 0, () => 0.5);
+  };
+  const intersections = (count: number) => [
+    'EVAL',
+    `for i = 1, ${count} do redis.call('ZINTERSTORE', 'out', 2, 'set', 'none') end return 1`,
+    '0',
+  ];
+
+  it('a script that combines members which are too long for V8 to hash', () => {
+    expect(runToCompletion(runOne(spaceWith(names(500, 16_400)), intersections(75)))).toBe(1);
+  });
+
+  it('two scripts near the limit in one transaction, whose discount ends with it', () => {
+    const space = spaceWith(names(2_000, 4));
+    const script = intersections(4_500);
+    expect(runToCompletion(runAsTransaction(space, [script, script]))).toEqual([1, 1]);
+    const union = ['ZUNION', '9999', ...Array(9_999).fill('set')];
+    expect(() => runToCompletion(runOne(space, union))).toThrow(/limit of/);
+  });
+
+  it('a SCAN of half a million keys with the default COUNT', () => {
+    const space = emptySpace();
+    space.scanPages = new ScanPages();
+    const range = { after: '', names: names(500_000, 17).sort(), upTo: null };
+    space.scanPages.add({ pattern: '*', cursor: '0', after: '', limit: 1e6 }, range);
+    const script = `local cursor, count = '0', 0
+      repeat local page = redis.call('SCAN', cursor) cursor, count = page[1], count + #page[2] until cursor == '0'
+      return count`;
+    expect(runToCompletion(runOne(space, ['EVAL', script, '0']))).toBe(500_000);
   });
 });
 

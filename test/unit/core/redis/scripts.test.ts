@@ -35,7 +35,7 @@ describe('a limit ends the script in spite of pcall, and nothing is written', ()
       'local t = {} for i = 1, 1e4 do t[-i] = 1 t[-i] = nil end for i = 1, 1e4 do next(t) end',
       STEPS,
     ],
-    ['costly commands', `${SET_OF} for i = 1, 2000 do redis.call('sintercard', 2, 'set', 'set') end`, WORK],
+    ['costly commands', `${SET_OF} for i = 1, 6000 do redis.call('sintercard', 2, 'set', 'set') end`, WORK],
     [
       'a costly pattern',
       `${SET_OF} redis.call('sscan', 'set', 0, 'match', '*[' .. ('x'):rep(1e5) .. ']')`,
