@@ -110,6 +110,20 @@ describe('--origin', () => {
     expect(await second.text('/')).toMatch(/^b /);
   });
 
+  it("sends another Host over the runtime's own connections", { tags: 'slow' }, async () => {
+    const { url } = await origin(({ headers, rawHeaders }, response) =>
+      response.end(`${headers.host} ${rawHeaders.find((name) => /^x-name$/i.test(name))}`),
+    );
+    const edge = await start(
+      '--origin',
+      url.replace('127.0.0.1', 'localhost'),
+      '--host-header',
+      'www.example.com',
+    );
+    // The runtime keeps the client's spelling of a name, while a socket sends lower case.
+    await waitUntil(async () => (await edge.text('/', { 'X-Name': 'a' })) === 'www.example.com X-Name');
+  });
+
   it('says which configuration it replaces, and when its own was changed', { tags: 'slow' }, async () => {
     const { url } = await origin((_, response) => response.end('origin'));
     const first = await start('--no-mocks');
