@@ -30,35 +30,21 @@ export class RingPoints {
   /** O(points). */
   constructor(ranked: readonly { id: string; weight: number }[], pointsEach: number, seed: number) {
     const positions = new Uint32Array(ranked.length * pointsEach);
-    const owners = new Uint16Array(positions.length);
-    /** Advances the counter of each point's arc. With `stores`, the point is written where that counter was. */
-    const place = (id: string, owner: number, counters: Uint32Array, stores: boolean): void => {
-      // Two hashes of the id, so that two nodes differ even if their first hashes are equal.
-      const first = hashKey(id, seed) | 0;
-      const second = hashKey(id, ~seed) | 0;
-      for (let point = 0; point < pointsEach; point++) {
-        const position = mix32(mix32((first + Math.imul(point, 0x9e3779b9)) | 0) ^ second);
-        const index = counters[position >>> ARC_SHIFT]!++;
-        if (!stores) continue;
-        positions[index] = position;
-        owners[index] = owner;
-      }
-    };
+    this.positions = positions;
+    this.owners = new Uint16Array(positions.length);
     // The first pass only counts. Hashing twice spares a second copy of all points.
     const starts = this.#arcStarts;
-    for (const [owner, { id }] of ranked.entries()) place(id, owner, starts.subarray(1), false);
+    for (const { id } of ranked) this.#place(id, seed, pointsEach, starts.subarray(1), -1);
     for (let arc = 1; arc < starts.length; arc++) starts[arc]! += starts[arc - 1]!;
     const next = starts.slice();
-    for (const [owner, { id }] of ranked.entries()) place(id, owner, next, true);
+    for (const [owner, { id }] of ranked.entries()) this.#place(id, seed, pointsEach, next, owner);
     const bits = Math.max(ARC_BITS, bucketBits(positions.length, POINTS_PER_BUCKET));
-    this.positions = positions;
-    this.owners = owners;
     this.weights = Float64Array.from(ranked, ({ weight }) => weight);
     this.weightMax = this.weights.reduce((max, weight) => Math.max(max, weight), 0);
     this.isWeighted = this.weights.some((weight) => weight !== this.weightMax);
     this.#bucketStarts = new Uint32Array(2 ** bits);
     this.#shift = 32 - bits;
-    this.bytes = positions.byteLength + owners.byteLength + this.#bucketStarts.byteLength;
+    this.bytes = positions.byteLength + this.owners.byteLength + this.#bucketStarts.byteLength;
   }
 
   /** The position of the point with this index in ascending order. Afterwards `owners[index]` is its owner. */
@@ -80,6 +66,20 @@ export class RingPoints {
 
   sortAll(): void {
     for (const [arc, isSorted] of this.#isSorted.entries()) if (!isSorted) this.#sort(arc);
+  }
+
+  /** Advances the counter of each point's arc. Unless `owner` is −1, the point is written where that counter was. */
+  #place(id: string, seed: number, count: number, counters: Uint32Array, owner: number): void {
+    const { positions, owners } = this;
+    // Two hashes of the id, so that two nodes differ even if their first hashes are equal.
+    const [first, second] = [hashKey(id, seed) | 0, hashKey(id, ~seed) | 0];
+    for (let point = 0; point < count; point++) {
+      const position = mix32(mix32((first + Math.imul(point, 0x9e3779b9)) | 0) ^ second);
+      const index = counters[position >>> ARC_SHIFT]!++;
+      if (owner === -1) continue;
+      positions[index] = position;
+      owners[index] = owner;
+    }
   }
 
   #sort(arc: number): void {

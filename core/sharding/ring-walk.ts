@@ -19,12 +19,12 @@ export function ownerOf(points: RingPoints, hash: number): number {
     right = cheapestFrom(points, right, 1, target);
     left = cheapestFrom(points, left, -1, target);
   }
-  const leftAt = target - ((target - points.positionAt(left)) >>> 0);
-  const rightAt = target + ((points.positionAt(right) - target) >>> 0);
-  const pull = isWeighted
-    ? weights[owners[left]!]! / (weights[owners[left]!]! + weights[owners[right]!]!)
-    : 0.5;
-  return owners[target <= leftAt + (rightAt - leftAt) * pull ? left : right]!;
+  const behind = (target - points.positionAt(left)) >>> 0;
+  const ahead = (points.positionAt(right) - target) >>> 0;
+  // Without a branch, which the processor would predict wrongly half of the time.
+  if (!isWeighted) return owners[right + (left - right) * Number(behind <= ahead)]!;
+  const pull = weights[owners[left]!]! / (weights[owners[left]!]! + weights[owners[right]!]!);
+  return owners[target <= target - behind + (behind + ahead) * pull ? left : right]!;
 }
 
 /** The cheapest point in one direction, beginning with the nearest. It compares as ring-envelope.ts does. */
