@@ -53,7 +53,6 @@ import { torturePlots, tortureTable } from './torture/torture-report.ts';
 import { runTransactions, transactionsTable } from './transactions/run-transactions.ts';
 import { runWarming, siteText, SITES as WARMED_SITES, warmingTable } from './warming/run-warming.ts';
 import { runWatches, watchesTable } from './watches/run-watches.ts';
-import { withGoals } from './with-goals.ts';
 import { addWorldOptions, runWorld } from './world/run-world.ts';
 import { SCENARIOS as SITES } from './world/scenarios.ts';
 import { worldTable } from './world/world-report.ts';
@@ -64,7 +63,7 @@ const goals =
   ({ numbers }: Pick<LabResult, 'numbers'>) => [goalsPlot(title, numbers)];
 
 export const LABS: Readonly<Record<string, Lab>> = {
-  ...Object.fromEntries(Object.entries(STRATEGY_LABS).map(([name, lab]) => [name, withGoals(name, lab)])),
+  ...STRATEGY_LABS,
   cache: {
     summary: 'object and byte miss ratio of each eviction policy, on your traces or synthetic ones',
     addOptions: addCacheOptions,
