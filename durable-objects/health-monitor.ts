@@ -2,6 +2,7 @@
 // results to the Directory, which passes them to all edges. So the cost does not grow with the number of edges. It also
 // probes at once when an edge suspects a backend. It runs on alarms: between probes the object may hibernate, and a
 // restart loses nothing. The monitor of a pool's first vantage also makes the lookups of its service discovery.
+
 import type { Discovery, KvDiscovery } from '../core/config/schema/discovery-schema.ts';
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
@@ -42,12 +43,10 @@ import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import { awaitMajority } from './health-monitor/vantage-majority.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
-import { directoryOf, healthMonitorOf } from './shared/other-objects.ts';
+import { directoryOf, type EnvWith, healthMonitorOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
-interface HealthMonitorEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly HEALTH_MONITOR: DurableObjectNamespace;
+interface HealthMonitorEnv extends EnvWith<'DIRECTORY' | 'HEALTH_MONITOR'> {
   /** Set if a socket that fails to open indicates a problem with the backend, which is not so on Cloudflare. */
   readonly ROUNDEL_SOCKETS_TELL?: string;
   /** The DNS servers of a self-hosted edge's machine. */

@@ -20,12 +20,11 @@ import type {
 import type { ShardDriverRpc } from './interfaces/shard-driver.ts';
 import { Purges, type PurgesEnv } from './purge-coordinator/purges.ts';
 import { ResizeDriver } from './resharding/resize-driver.ts';
+import type { EnvWith } from './shared/other-objects.ts';
 import { PrimaryClient } from './shared/primary-client.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
-interface PurgeCoordinatorEnv extends PurgesEnv, BackupEnv {
-  readonly PURGE_COORDINATOR: DurableObjectNamespace;
-}
+type PurgeCoordinatorEnv = EnvWith<'PURGE_COORDINATOR'> & PurgesEnv & BackupEnv;
 
 type Role = Purges | BackupDriver | ResizeDriver;
 

@@ -1,6 +1,7 @@
 // The singleton Durable Object that stores the request counts of all isolates, events and request explanations, for the
 // admin API and the dashboard. It also sends alerts. Isolates send batches, outside the path of requests. A batch is
 // stored whole or not at all, and one that arrives twice counts once.
+
 import type { Delivery } from '../core/alerts/alert-tracker.ts';
 import type { TestedReceiver } from '../core/api/alerts.ts';
 import type { NotCachedReport, Tail, Traffic } from '../core/api/diagnostics.ts';
@@ -21,7 +22,7 @@ import type {
   TelemetryBatch,
   TelemetryRpc,
 } from './interfaces/telemetry.ts';
-import { directoryOf } from './shared/other-objects.ts';
+import { directoryOf, type EnvWith } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { AlertSender } from './telemetry/alert-sender.ts';
 import { CacheUseTracker } from './telemetry/cache-use-tracker.ts';
@@ -40,9 +41,7 @@ import { Tails } from './telemetry/tails.ts';
 import { TrafficStore } from './telemetry/traffic-store.ts';
 import { Viewers } from './telemetry/viewers.ts';
 
-interface TelemetryEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly ROUNDEL_HOME?: string;
+interface TelemetryEnv extends EnvWith<'DIRECTORY'> {
   readonly ROUNDEL_ALERT_SECRET?: string;
 }
 

@@ -100,39 +100,25 @@ function refusalFor(step: Step, message: Message): Refusal | null {
  * This replica awaits readmission: it copies the state and has no vote. It refuses or ignores everything that needs its
  * vote or its log.
  */
-function handleAsUnadmitted(step: Step, { from, incarnation, body }: Message): void {
-  switch (body.type) {
+function handleAsUnadmitted(step: Step, message: Message): void {
+  switch (message.body.type) {
     case 'prepare':
-      handlePrepare(step, from, body);
-      break;
     case 'installFrom':
-      handleInstallFrom(step, from, body);
-      break;
     case 'snapshotPart':
-      handleSnapshotPart(step, from, body);
-      break;
     case 'snapshotNone':
-      handleSnapshotNone(step, from, body.id);
-      break;
     case 'fetchedChunk':
-      handleFetchedChunk(step, body);
-      break;
     case 'chunk':
     case 'fetchChunk':
     case 'probe':
     case 'exitView':
-      handleInAnyRole(step, from, incarnation, body);
-      break;
     case 'askReadmission':
-      handleReadmissionRequest(step, from, incarnation);
-      break;
     case 'refuse':
-      handleRefusal(step, from, body.reason);
+      handleAsBackup(step, message);
       break;
     case 'joinView':
     case 'pull':
     case 'snapshotAsk':
-      send(step, from, { type: 'refuse', reason: 'lost' });
+      send(step, message.from, { type: 'refuse', reason: 'lost' });
       break;
     default:
   }
@@ -197,7 +183,6 @@ function handleAsBackup(step: Step, message: Message): void {
     case 'quiesceOk':
     case 'chunkOk':
     case 'installing':
-      break;
     case 'hello':
     case 'helloOk':
       break;

@@ -1,6 +1,7 @@
 // The backup driver, a Durable Object role that writes scheduled backups of the key-value data and the configuration.
 // Each alarm runs a limited number of the steps that core/backup/schedule.ts decides. The file is an export with each
 // part compressed separately, which gzip reads as one stream.
+
 import type { BackupStatus } from '../../core/api/status.ts';
 import { backupFile, backupPrefix, obsoleteFiles } from '../../core/backup/backup-files.ts';
 import { REPLACED } from '../../core/backup/export-parts.ts';
@@ -26,15 +27,12 @@ import {
 import { within } from '../../runtime/waiting.ts';
 import type { RetentionView, ShardMap } from '../interfaces/directory.ts';
 import { firstExportPart, nextExportPart } from '../shared/export-part.ts';
-import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import { directoryOf, type EnvWith, recordEvents } from '../shared/other-objects.ts';
 import type { PrimaryClient } from '../shared/primary-client.ts';
 import { BackupStore, type StepOutput } from './backup-store.ts';
 import { type Destination, type DestinationEnv, destinationOf } from './destination.ts';
 
-export interface BackupEnv extends DestinationEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly TELEMETRY: DurableObjectNamespace;
-}
+export type BackupEnv = EnvWith<'DIRECTORY' | 'TELEMETRY'> & DestinationEnv;
 
 /** The configuration and the shard map that one alarm uses. */
 interface Setup {

@@ -1,16 +1,14 @@
 // The Directory wakes the backup driver (the object that writes scheduled backups) after each change of the
 // configuration and once an hour, so that backups go on even if the driver has lost its storage and its alarm. Without
 // `backup` in the configuration, nothing is called and no alarm is set.
+
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { BackupDriverRpc } from '../interfaces/backup-driver.ts';
-import { bound } from '../shared/other-objects.ts';
+import { bound, type EnvWith } from '../shared/other-objects.ts';
 
-export interface ReminderEnv {
-  readonly PURGE_COORDINATOR: DurableObjectNamespace;
-  readonly ROUNDEL_HOME?: string;
-}
+export type ReminderEnv = EnvWith<'PURGE_COORDINATOR'>;
 
 const EVERY_MS = 3_600_000;
 const RETRY_MS = 10_000;

@@ -10,7 +10,7 @@ import type { VersionStore } from './version-store.ts';
 
 type ConfigRules = typeof import('./config-rules.ts');
 
-interface Current {
+export interface Current {
   readonly version: number;
   readonly config: Config;
 }

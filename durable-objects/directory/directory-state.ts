@@ -13,7 +13,14 @@ import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
-import { bound, healthMonitorOf, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
+import {
+  bound,
+  type EnvWith,
+  healthMonitorOf,
+  recordEvents,
+  retire,
+  witnessOf,
+} from '../shared/other-objects.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
@@ -32,14 +39,12 @@ import { StalenessBounds } from './staleness-bounds.ts';
 import { VersionStore } from './version-store.ts';
 import { newWitnessCache, type WitnessCache, WitnessLink } from './witness-link.ts';
 
-export interface DirectoryEnv extends ReminderEnv, DiskEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly HEALTH_MONITOR: DurableObjectNamespace;
-  readonly TELEMETRY: DurableObjectNamespace;
+export interface DirectoryEnv
+  extends EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'HEALTH_MONITOR' | 'TELEMETRY'>,
+    ReminderEnv,
+    DiskEnv {
   /** The edges use the same environment, so what is set here is set there. */
   readonly ROUNDEL_AFFINITY_SECRET?: string;
-  readonly ROUNDEL_HOME?: string;
   /** Set by the self-hosted supervisor if it has found files of replicas. */
   readonly ROUNDEL_HAS_MEMBERS?: string;
   /** Set by the self-hosted supervisor, whose processes all run the same release. */

@@ -8,13 +8,9 @@ import { jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import { changedJurisdiction, unusableJurisdiction } from '../../core/directory/refusals.ts';
 import { WITNESS_NAMES, type WitnessReply } from '../../core/directory/witnesses.ts';
 import { within } from '../../runtime/waiting.ts';
-import { directoryOf, witnessOf } from '../shared/other-objects.ts';
+import { directoryOf, type EnvWith, witnessOf } from '../shared/other-objects.ts';
 
-interface GuardEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly ROUNDEL_HOME?: string;
-}
+type GuardEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA'>;
 
 export interface NewDirectory {
   /** The environment as the platform provides it, so its namespaces have no jurisdiction. */

@@ -6,11 +6,7 @@ import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import { monitorVantagesOf } from '../../core/discovery/discovered-backends.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
-
-interface Current {
-  readonly version: number;
-  readonly config: Config;
-}
+import type { Current } from './current-config.ts';
 
 type MonitorOf = (pool: string, vantage: string) => HealthMonitorRpc;
 

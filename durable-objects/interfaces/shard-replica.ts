@@ -39,9 +39,12 @@ import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handove
 import type { Folded, FoldQuery } from '../../core/sharding/fold-entries.ts';
 import type { Grant, RateRule } from '../../core/site-rules/rate-windows.ts';
 
-export interface SubmitRequest {
+export interface Addressed {
   readonly to: ReplicaAddress;
   readonly header: EdgeHeader;
+}
+
+export interface SubmitRequest extends Addressed {
   readonly requests: readonly { readonly reqId: string; readonly command: Command }[];
   /** The caller wants to know how many rows its purges cover. */
   readonly counts?: boolean;
@@ -98,11 +101,9 @@ export interface NamedChunks {
   readonly span: ByteRange;
 }
 
-export interface LookupRequest extends LookupQuery {
+export interface LookupRequest extends Addressed, LookupQuery {
   /** Requests these bytes, whatever the key has by now. Older releases send what the query selects. */
   readonly named?: NamedChunks;
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
 }
 
 /** A lookup that waits until the fetch with this token has ended. It takes no lease. */
@@ -111,15 +112,11 @@ export interface AwaitFillRequest extends LookupRequest {
 }
 
 /** Lookups of several requests in one call. */
-export interface LookupsRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface LookupsRequest extends Addressed {
   readonly queries: readonly LookupQuery[];
 }
 
-export interface KvReadRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface KvReadRequest extends Addressed {
   readonly key: string;
   readonly need: ReadRequirement;
   readonly withBody: boolean;
@@ -138,9 +135,7 @@ export type BatchOp =
     };
 
 /** Several key-value operations at once. Operations on the same key happen in this order. */
-export interface BatchRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface BatchRequest extends Addressed {
   readonly need: ReadRequirement;
   readonly ops: readonly BatchOp[];
 }
@@ -155,43 +150,30 @@ export type SharedCallOp =
       readonly withBody: boolean;
     };
 
-export interface SharedCallRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface SharedCallRequest extends Addressed {
   readonly ops: readonly SharedCallOp[];
 }
 
 /** A linearizable read of many entries at one instant. */
-export interface KvEntriesRequest extends EntriesQuery {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
-}
+export interface KvEntriesRequest extends Addressed, EntriesQuery {}
 
 export type KvEntriesReply = ReplyEnvelope & (SeenEntries | ReplicaRefusal);
 
-export interface KvPageRequest extends PageQuery {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface KvPageRequest extends Addressed, PageQuery {
   readonly need: ReadRequirement;
 }
 
-export interface KvNamesRequest extends NamesQuery {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface KvNamesRequest extends Addressed, NamesQuery {
   readonly need: ReadRequirement;
 }
 
 /** Requests totals of the entries whose keys come after `after`. */
-export interface KvFoldRequest extends Omit<WalkQuery, 'limit' | 'eagerBytes' | 'bytesMax'> {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface KvFoldRequest extends Addressed, Omit<WalkQuery, 'limit' | 'eagerBytes' | 'bytesMax'> {
   readonly need: ReadRequirement;
   readonly fold: FoldQuery;
 }
 
-export interface KvExportRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface KvExportRequest extends Addressed {
   readonly need: { readonly level: ExportConsistency };
   /** null: from the start. */
   readonly from: FeedCursor | null;
@@ -199,9 +181,7 @@ export interface KvExportRequest {
   readonly pauseMs?: number | undefined;
 }
 
-export interface HandOverRequest {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
+export interface HandOverRequest extends Addressed {
   readonly request: PrimaryRequest;
 }
 
@@ -233,21 +213,19 @@ export interface Aged {
   readonly boundMs: number;
 }
 
-export type SubmitReply = ReplyEnvelope &
-  (
-    | {
-        readonly type: 'results';
-        readonly results: readonly CommandResult[];
-        readonly bookmark: Viewstamp;
-        /** The log timestamp of the entry at `bookmark`; null or absent = unknown. */
-        readonly t?: number | null;
-        /** The largest staleness bound of any reply that may not show these results yet. */
-        readonly limitMs: number;
-        /** Rows that the purges in the call covered; null or absent = unknown. */
-        readonly matched?: number | null;
-      }
-    | ReplicaRefusal
-  );
+export interface SubmitResults {
+  readonly type: 'results';
+  readonly results: readonly CommandResult[];
+  readonly bookmark: Viewstamp;
+  /** The log timestamp of the entry at `bookmark`; null or absent = unknown. */
+  readonly t?: number | null;
+  /** The largest staleness bound of any reply that may not show these results yet. */
+  readonly limitMs: number;
+  /** Rows that the purges in the call covered; null or absent = unknown. */
+  readonly matched?: number | null;
+}
+
+export type SubmitReply = ReplyEnvelope & (SubmitResults | ReplicaRefusal);
 
 export interface LookupResult extends Aged {
   readonly type: 'decision';
@@ -329,15 +307,13 @@ export interface TooLargeToShare {
 /** The result of one of several lookups. Its body is not a stream. */
 export type LookupOutcome = LookupResult | TooLargeToShare | ReplicaRefusal;
 
-export type LookupsReply = ReplyEnvelope &
-  (
-    | {
-        readonly type: 'looked-up';
-        /** One result for each query, in order. */
-        readonly outcomes: readonly LookupOutcome[];
-      }
-    | ReplicaRefusal
-  );
+interface LookupOutcomes {
+  readonly type: 'looked-up';
+  /** One result for each query, in order. */
+  readonly outcomes: readonly LookupOutcome[];
+}
+
+export type LookupsReply = ReplyEnvelope & (LookupOutcomes | ReplicaRefusal);
 
 /** A replica's result for a read of one key. */
 export type KvFound<Body = Uint8Array> =
@@ -377,15 +353,13 @@ export type SharedCallOutcome =
   | TooLargeToShare
   | ReplicaRefusal;
 
-export type SharedCallReply = ReplyEnvelope &
-  (
-    | {
-        readonly type: 'gathered';
-        /** One result for each operation, in order. */
-        readonly outcomes: readonly SharedCallOutcome[];
-      }
-    | ReplicaRefusal
-  );
+interface SharedCallOutcomes {
+  readonly type: 'gathered';
+  /** One result for each operation, in order. */
+  readonly outcomes: readonly SharedCallOutcome[];
+}
+
+export type SharedCallReply = ReplyEnvelope & (SharedCallOutcomes | ReplicaRefusal);
 
 export type BatchOutcome =
   | {
@@ -398,28 +372,24 @@ export type BatchOutcome =
   /** The values together are too large for one reply. */
   | { readonly type: 'too-much' };
 
-export type BatchReply = ReplyEnvelope &
-  (
-    | {
-        readonly type: 'outcomes';
-        /** One result for each operation, in order. */
-        readonly outcomes: readonly BatchOutcome[];
-        readonly bookmark: Viewstamp;
-      }
-    | ReplicaRefusal
-  );
+export interface BatchOutcomes {
+  readonly type: 'outcomes';
+  /** One result for each operation, in order. */
+  readonly outcomes: readonly BatchOutcome[];
+  readonly bookmark: Viewstamp;
+}
 
-export type KvPageReply = ReplyEnvelope &
-  (
-    | {
-        readonly type: 'page';
-        readonly entries: readonly PageEntry[];
-        /** Complete up to this name; null = to the end. */
-        readonly upTo: string | null;
-        readonly bookmark: Viewstamp;
-      }
-    | ReplicaRefusal
-  );
+export type BatchReply = ReplyEnvelope & (BatchOutcomes | ReplicaRefusal);
+
+export interface KvPage {
+  readonly type: 'page';
+  readonly entries: readonly PageEntry[];
+  /** Complete up to this name; null = to the end. */
+  readonly upTo: string | null;
+  readonly bookmark: Viewstamp;
+}
+
+export type KvPageReply = ReplyEnvelope & (KvPage | ReplicaRefusal);
 
 export type KvNamesReply = ReplyEnvelope & (({ readonly type: 'names' } & NamesPage) | ReplicaRefusal);
 

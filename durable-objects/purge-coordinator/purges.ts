@@ -25,16 +25,12 @@ import { sha256Hex } from '../../runtime/sha256.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { ShardGroup, ShardMap } from '../interfaces/directory.ts';
 import type { PurgeReply, PurgeRequest, WaitingPurges } from '../interfaces/purge-coordinator.ts';
-import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import { directoryOf, type EnvWith, recordEvents } from '../shared/other-objects.ts';
 import type { PrimaryClient } from '../shared/primary-client.ts';
 import { countCovered } from './count-covered.ts';
 import { SqlIntentStore } from './intent-store.ts';
 
-export interface PurgesEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly TELEMETRY: DurableObjectNamespace;
-}
+export type PurgesEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'>;
 
 /** How long a caller waits, which is also how long one round of attempts lasts. */
 const ROUND_MS = 5_000;

@@ -1,26 +1,18 @@
 // The I/O of the resize driver. Its logic is written as generators that yield descriptions of calls
 // (core/resharding/job/calls.ts); this class makes those calls to the Directory, the shards and the purge coordinator.
 // A failed call returns a result instead of throwing.
+
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { OwnCall } from '../../core/resharding/driver/drive.ts';
 import { mayWait, yieldToClients } from '../../core/resharding/driver/yield-to-clients.ts';
 import type { DriverCall, Steps } from '../../core/resharding/job/calls.ts';
 import type { JobView } from '../../core/resharding/job/job.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
-import { directoryOf, retire } from '../shared/other-objects.ts';
+import type { PurgeCoordinatorRpc } from '../interfaces/purge-coordinator.ts';
+import { directoryOf, type EnvWith, retire } from '../shared/other-objects.ts';
 import { PrimaryClient, statusOfReplicas } from '../shared/primary-client.ts';
 
-export interface DriverEnv {
-  readonly PURGE_COORDINATOR: DurableObjectNamespace;
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly ROUNDEL_HOME?: string;
-}
-
-interface PurgeBarrier {
-  holdPairPurges(): Promise<boolean>;
-  releasePairPurges(): Promise<void>;
-}
+export type DriverEnv = EnvWith<'PURGE_COORDINATOR' | 'DIRECTORY' | 'SHARD_REPLICA'>;
 
 const DIRECTORY_TIMEOUT_MS = 5_000;
 const PURGES_TIMEOUT_MS = 2_000;
@@ -90,10 +82,14 @@ export class Performer {
     }
   }
 
-  async #callPurges<Reply>(call: (purges: PurgeBarrier) => Promise<Reply>): Promise<Reply | null> {
+  async #callPurges<Reply>(call: (purges: PurgeCoordinatorRpc) => Promise<Reply>): Promise<Reply | null> {
     const { PURGE_COORDINATOR, ROUNDEL_HOME } = this.#env;
     try {
-      const purges = singleObject<PurgeBarrier>(PURGE_COORDINATOR, 'purge-coordinator', homeOf(ROUNDEL_HOME));
+      const purges = singleObject<PurgeCoordinatorRpc>(
+        PURGE_COORDINATOR,
+        'purge-coordinator',
+        homeOf(ROUNDEL_HOME),
+      );
       return await within(call(purges), PURGES_TIMEOUT_MS);
     } catch (error) {
       console.warn(`Cannot hold or release purges: ${String(error)}`);

@@ -2,6 +2,7 @@
 // (core/replication/client/batch-waves), so that those on the same key keep their order. The reply has all results or
 // is a refusal of the whole call. A refused call may have been executed in part; that part is remembered by request id,
 // so repeating the call completes it.
+
 import { wavesOf } from '../../core/replication/client/batch-waves.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
 import type { BatchPosition } from '../../core/replication/state/client-requests.ts';
@@ -11,20 +12,17 @@ import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.
 import type {
   BatchOp,
   BatchOutcome,
-  BatchReply,
+  BatchOutcomes,
   BatchRequest,
   KvFound,
   ReplicaRefusal,
 } from '../interfaces/shard-replica.ts';
-import { joinBody } from './join-body.ts';
+import { joinBody, type ReadChunk } from './join-body.ts';
 import { describeKv, readKeys } from './kv-read.ts';
 import { markPartlyDone } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
 import { submitAll } from './submit.ts';
 
-export type Outcomes = Omit<Extract<BatchReply, { type: 'outcomes' }>, 'header' | 'groupId' | 'view'>;
-
-type ReadChunk = (hash: string) => Uint8Array | undefined;
 type Write = Extract<BatchOp, { type: 'write' }>;
 type Read = Extract<BatchOp, { type: 'read' }>;
 
@@ -35,7 +33,7 @@ export async function runBatch(
   replica: RunningReplica,
   readChunk: ReadChunk,
   { ops, need }: Pick<BatchRequest, 'ops' | 'need'>,
-): Promise<Outcomes | ReplicaRefusal> {
+): Promise<BatchOutcomes | ReplicaRefusal> {
   const waves = wavesOf(
     ops.map((op) =>
       op.type === 'read'

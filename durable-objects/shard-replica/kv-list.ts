@@ -1,20 +1,14 @@
 // Lists key-value keys, namespaces and key groups inside a shard replica, one page at a time. A read of an unused key
 // comes first: it checks that the replica may serve the page at the required consistency.
+
 import { toReadFields } from '../../core/replication/client/read-level.ts';
 import { type NamesPage, namesPage } from '../../core/replication/reads/names.ts';
 import { survivingState } from '../../core/replication/reads/survivor.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import type { ReplicaStore } from '../../core/replication/state/store.ts';
-import type {
-  KvNamesRequest,
-  KvPageReply,
-  KvPageRequest,
-  ReplicaRefusal,
-} from '../interfaces/shard-replica.ts';
+import type { KvNamesRequest, KvPage, KvPageRequest, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { RunningReplica } from './run-effects.ts';
-
-export type KvPage = Omit<Extract<KvPageReply, { type: 'page' }>, 'header' | 'groupId' | 'view'>;
 
 /** Returns one page of a namespace's keys, read synchronously after the consistency check. */
 export function pageKv(

@@ -9,6 +9,7 @@ import { bodyBytes } from '../../core/replication/state/sizes.ts';
 import type { KvFound, ReplicaRefusal } from '../interfaces/shard-replica.ts';
 import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
+import { describeEach } from './run-effects.ts';
 
 /**
  * Returns one result for each key, in order. `describe` is called synchronously with the core's reply, since a body
@@ -21,23 +22,11 @@ export function readKeys<T>(
   describe: (outcome: RequestOutcome, index: number) => T,
   span?: ReadSpan,
 ): Promise<T[]> {
-  const results: Promise<T>[] = [];
-  const calls = keys.map((key, index) => {
-    const { promise, resolve, reject } = Promise.withResolvers<T>();
-    results.push(promise);
-    return {
-      request: { type: 'read', key, lease: 'none', span, ...toReadFields(need) } as const,
-      callback: (outcome: RequestOutcome) => {
-        try {
-          resolve(describe(outcome, index));
-        } catch (error) {
-          reject(error);
-        }
-      },
-    };
-  });
-  if (calls.length > 0) replica.requestEach(calls);
-  return Promise.all(results);
+  if (keys.length === 0) return Promise.resolve([]);
+  const requests = keys.map(
+    (key) => ({ type: 'read', key, lease: 'none', span, ...toReadFields(need) }) as const,
+  );
+  return describeEach(replica, requests, describe);
 }
 
 /** Converts the outcome of a read to the entry that it found. Call it synchronously with the reply; see `readKeys`. */

@@ -1,10 +1,12 @@
 // Forwards to the shard's primary a request that this replica cannot serve, if the caller has set `relay` because it
 // cannot reach the primary itself, and returns the primary's reply. One hop only: a relayed request is not relayed
 // again.
+
 import { relayTarget } from '../../core/replication/backup/relay.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
 import { within } from '../../runtime/waiting.ts';
 import type {
+  Addressed,
   EdgeHeader,
   ReplicaAddress,
   ReplicaRefusal,
@@ -29,11 +31,6 @@ export type WithEnvelope<A> = A & { header: EdgeHeader; work: ReplicaWork; group
 interface RelayHost {
   ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness>;
   reply<A extends object>(reply: A): WithEnvelope<A>;
-}
-
-interface Addressed {
-  readonly to: ReplicaAddress;
-  readonly header: EdgeHeader;
 }
 
 type Typed = { readonly type: string };

@@ -7,7 +7,7 @@ import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { EdgeHeader, ReplicaAddress } from '../interfaces/shard-replica.ts';
-import { directoryOf, recordEvents } from '../shared/other-objects.ts';
+import { directoryOf, type EnvWith, recordEvents } from '../shared/other-objects.ts';
 import { SqliteCrawlJournal } from '../storage/crawl-journal.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
@@ -26,11 +26,7 @@ import { ShardAdmission } from './shard-admission.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
-export interface ReplicaEnv {
-  readonly DIRECTORY: DurableObjectNamespace;
-  readonly SHARD_REPLICA: DurableObjectNamespace;
-  readonly TELEMETRY: DurableObjectNamespace;
-}
+export type ReplicaEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'>;
 
 export interface ReplicaHostParts {
   readonly ctx: DurableObjectState;

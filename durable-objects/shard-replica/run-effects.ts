@@ -165,19 +165,7 @@ export class RunningReplica {
 
   /** Like `requestEach`, but returns a promise of all outcomes. */
   requestAll(requests: readonly ClientRequest[]): Promise<RequestOutcome[]> {
-    const outcomes: Promise<RequestOutcome>[] = [];
-    this.requestEach(
-      requests.map((request) => {
-        let callback: Callback = () => {};
-        outcomes.push(
-          new Promise((resolve) => {
-            callback = resolve;
-          }),
-        );
-        return { request, callback };
-      }),
-    );
-    return Promise.all(outcomes);
+    return describeEach(this, requests, (outcome) => outcome);
   }
 
   /** Reports that a caller got no reply from the primary of this view. */
@@ -315,4 +303,31 @@ export class RunningReplica {
       this.#armExpiry();
     }, afterMs);
   }
+}
+
+/** Makes the requests in one step. `describe` runs as each outcome arrives, before a later step can change the state. */
+export function describeEach<T>(
+  replica: Pick<RunningReplica, 'requestEach'>,
+  requests: readonly ClientRequest[],
+  describe: (outcome: RequestOutcome, index: number) => T,
+): Promise<T[]> {
+  return new Promise((resolve, reject) => {
+    const results = new Array<T>(requests.length);
+    let open = requests.length;
+    if (open === 0) resolve([]);
+    replica.requestEach(
+      requests.map((request, i) => ({
+        request,
+        callback: (outcome) => {
+          try {
+            results[i] = describe(outcome, i);
+          } catch (error) {
+            reject(error);
+          }
+          open -= 1;
+          if (open === 0) resolve(results);
+        },
+      })),
+    );
+  });
 }

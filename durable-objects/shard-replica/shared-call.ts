@@ -11,6 +11,7 @@ import { isStreamed } from './kv-open.ts';
 import { describeKv } from './kv-read.ts';
 import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
+import { describeEach } from './run-effects.ts';
 
 /** The most bytes of values in one reply. Larger values must be requested alone. */
 const VALUES_BYTES_MAX = 4 * 1024 * 1024;
@@ -35,26 +36,9 @@ export function runSharedCall(
     });
     return op.withBody && found.type === 'found' && found.body === null ? { type: 'too-much' } : found;
   };
-  return new Promise((resolve, reject) => {
-    const outcomes = new Array<SharedCallOutcome>(ops.length);
-    let open = ops.length;
-    if (open === 0) resolve([]);
-    replica.requestEach(
-      ops.map((op, i) => ({
-        request: requestOf(op),
-        // The callback runs synchronously with the reply, so the body is read before a write can replace it.
-        callback: (outcome) => {
-          try {
-            outcomes[i] = outcomeOf(op, outcome);
-          } catch (error) {
-            reject(error);
-          }
-          open -= 1;
-          if (open === 0) resolve(outcomes);
-        },
-      })),
-    );
-  });
+  return describeEach(replica, ops.map(requestOf), (outcome, i) =>
+    outcomeOf(ops[i] as SharedCallOp, outcome),
+  );
 }
 
 function requestOf(op: SharedCallOp): ClientRequest {

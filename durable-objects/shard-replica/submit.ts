@@ -6,11 +6,11 @@ import type { BatchPosition } from '../../core/replication/state/client-requests
 import type { CommandResult } from '../../core/replication/state/commands.ts';
 import { isNewer, type Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { mayHaveRun } from '../../core/sharding/group-call.ts';
-import type { ReplicaRefusal, SubmitReply, SubmitRequest } from '../interfaces/shard-replica.ts';
+import type { ReplicaRefusal, SubmitRequest, SubmitResults } from '../interfaces/shard-replica.ts';
 import { markPartlyDone, refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
 
-export type Results = Omit<Extract<SubmitReply, { type: 'results' }>, 'header' | 'groupId' | 'view'> & {
+export type Results = SubmitResults & {
   /** For each result, whether it is the remembered result of an earlier call with the same request id. */
   readonly repeats: readonly boolean[];
 };

@@ -12,9 +12,10 @@ import type { ShardReplicaRpc } from '../interfaces/shard-replica.ts';
 import type { TelemetryRpc } from '../interfaces/telemetry.ts';
 import type { WitnessRpc } from '../interfaces/witness.ts';
 
-interface Home {
+/** The part of the environment that it takes to call the named kinds of objects. */
+export type EnvWith<Name extends ObjectBinding> = Readonly<Record<Name, DurableObjectNamespace>> & {
   readonly ROUNDEL_HOME?: string;
-}
+};
 
 /** Throws an error that names a missing binding, where its use would throw a TypeError that names nothing. */
 export function bound<Name extends ObjectBinding>(
@@ -25,13 +26,13 @@ export function bound<Name extends ObjectBinding>(
   return env[name];
 }
 
-export function directoryOf(env: Home & { readonly DIRECTORY: DurableObjectNamespace }): DirectoryRpc {
+export function directoryOf(env: EnvWith<'DIRECTORY'>): DirectoryRpc {
   return singleObject(bound(env, 'DIRECTORY'), 'directory', homeOf(env.ROUNDEL_HOME));
 }
 
 /** Any other object of the Directory's class has witnesses of its own, so that it cannot overwrite these. */
 export function witnessOf(
-  env: Home & Record<'DIRECTORY' | 'SHARD_REPLICA', DurableObjectNamespace>,
+  env: EnvWith<'DIRECTORY' | 'SHARD_REPLICA'>,
   directory: DurableObjectId,
   witness: number,
 ): WitnessRpc {
@@ -70,7 +71,7 @@ export function healthMonitorOf(
  * shards, in case this is the first call to Telemetry, which decides where it is created.
  */
 export async function recordEvents(
-  env: Home & { readonly TELEMETRY: DurableObjectNamespace },
+  env: EnvWith<'TELEMETRY'>,
   events: readonly NewEvent[],
   regions?: readonly Region[],
 ): Promise<void> {

@@ -6,13 +6,11 @@ import { NO_RUNTIME_RETRIES } from '../../core/overload/backoff.ts';
 import { type AdaptiveTimeout, CALL_LIMITS, CallGate } from '../../core/overload/call-gate.ts';
 import type { Random } from '../../core/random.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
-import type { CommandResult } from '../../core/replication/state/commands.ts';
 import {
   PROTOCOL_VERSION,
   protocolOfCommands,
   RESHARDING_PROTOCOL,
 } from '../../core/replication/state/messages.ts';
-import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import type { PrimaryReply, PrimaryRequest } from '../../core/resharding/handover/calls.ts';
 import {
   describeFailure,
@@ -23,7 +21,7 @@ import {
   thrown,
 } from '../../core/sharding/group-call.ts';
 import { waitWithAdaptiveTimeout } from '../../runtime/adaptive-wait.ts';
-import { type Replied, type Reply, RetryLoop, TRY_MS } from '../../runtime/retry-loop.ts';
+import { type CallFailed, type Replied, type Reply, RetryLoop, TRY_MS } from '../../runtime/retry-loop.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardGroup } from '../interfaces/directory.ts';
 import type {
@@ -32,25 +30,12 @@ import type {
   ReplicaStatus,
   ShardReplicaRpc,
   SubmitRequest,
+  SubmitResults,
 } from '../interfaces/shard-replica.ts';
 
-export type Submitted =
-  | {
-      readonly type: 'results';
-      readonly results: readonly CommandResult[];
-      readonly bookmark: Viewstamp;
-      readonly t?: number | null;
-      readonly limitMs: number;
-      readonly matched?: number | null;
-    }
-  | Failed;
+export type Submitted = SubmitResults | Failed;
 
-interface Failed {
-  readonly type: 'failed';
-  readonly detail: string;
-  /** The group does not serve the keys, so the caller needs a newer map. */
-  readonly isMoved?: boolean | undefined;
-}
+type Failed = Pick<CallFailed, 'type' | 'detail' | 'isMoved'>;
 
 type Send<A> = (stub: ShardReplicaRpc, to: ReplicaAddress, header: EdgeHeader) => Promise<A>;
 

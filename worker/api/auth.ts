@@ -3,7 +3,8 @@
 // its role.
 
 import type { Role } from '../../core/api/common.ts';
-import { sha256 } from '../../runtime/sha256.ts';
+import { isSameText } from '../../core/same-text.ts';
+import { sha256Hex } from '../../runtime/sha256.ts';
 import { Problem } from './problem.ts';
 
 export type { Role };
@@ -31,17 +32,6 @@ export function tokensOf(secrets: Secrets): [role: Role, token: string][] {
   });
 }
 
-async function digest(text: string): Promise<Uint8Array> {
-  return new Uint8Array(await sha256(text));
-}
-
-/** Compares byte strings of equal length in constant time. */
-function equalDigests(a: Uint8Array, b: Uint8Array): boolean {
-  let difference = 0;
-  for (let i = 0; i < a.length; i++) difference |= (a[i] ?? 0) ^ (b[i] ?? 0);
-  return difference === 0;
-}
-
 /** null if the field is missing, or not a bearer token (RFC 6750 §2.1). */
 function bearerToken(authorization: string | null): string | null {
   return /^bearer +([\x21-\x7e]+) *$/i.exec(authorization ?? '')?.[1] ?? null;
@@ -64,9 +54,9 @@ async function rolesOfToken(token: string, secrets: Secrets): Promise<ReadonlySe
   const known = good.get(token);
   if (known !== undefined) return known;
   const roles = new Set<Role>();
-  const given = await digest(token);
+  const given = await sha256Hex(token);
   for (const [role, secret] of tokensOf(secrets)) {
-    if (equalDigests(given, await digest(secret))) roles.add(role);
+    if (isSameText(given, await sha256Hex(secret))) roles.add(role);
   }
   if (roles.size > 0) good.set(token, roles);
   return roles;

@@ -37,7 +37,7 @@ export async function callObject<T>(
 const DIRECTORY_TIMEOUT_MS = 10_000;
 
 export function callDirectory<T>(
-  call: Pick<Call<unknown, unknown>, 'edge'>,
+  call: Pick<Call, 'edge'>,
   action: string,
   invoke: (directory: DirectoryRpc) => Promise<T>,
 ): Promise<T> {
@@ -47,7 +47,7 @@ export function callDirectory<T>(
 }
 
 /** A call of the control plane, or a Worker that uses this one as a library. */
-interface Caller {
+export interface Caller {
   readonly edge: Edge;
   readonly context: Background;
 }
@@ -75,11 +75,23 @@ export const TELEMETRY_TIMEOUT_MS = 5_000;
 
 /** `action` completes "Cannot …", such as "read the events". */
 export function callTelemetry<T>(
-  call: Pick<Call<unknown, unknown>, 'edge'>,
+  call: Pick<Call, 'edge'>,
   action: string,
   invoke: (telemetry: TelemetryRpc) => Promise<T>,
 ): Promise<T> {
   return callObject('telemetry-unavailable', action, TELEMETRY_TIMEOUT_MS, () =>
     invoke(call.edge.telemetryObject()),
   );
+}
+
+/** Like `callTelemetry`, after this isolate has reported what it has counted. */
+export function readTelemetry<T>(
+  call: Pick<Call, 'edge'>,
+  action: string,
+  read: (telemetry: TelemetryRpc) => Promise<T>,
+): Promise<T> {
+  return callTelemetry(call, action, async (telemetry) => {
+    await call.edge.telemetry.flush();
+    return read(telemetry);
+  });
 }

@@ -9,7 +9,7 @@ import type { QuerySchema } from './query.ts';
 
 export type Method = 'GET' | 'PUT' | 'PATCH' | 'POST' | 'DELETE';
 
-export interface Call<Query, Body> {
+export interface Call<Query = unknown, Body = unknown> {
   readonly request: Request;
   readonly edge: Edge;
   readonly context: ExecutionContext;

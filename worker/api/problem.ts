@@ -79,6 +79,10 @@ export function invalid(
   return new Problem('invalid', `${named.slice(0, 3).join('; ')}${more}`, { errors, headers });
 }
 
+export function badHeader(name: string, message: string): Problem {
+  return new Problem('bad-header', `${name}: ${message}`, { errors: [{ path: name, message }] });
+}
+
 export function problemResponse({ code, message, extras }: Problem, requestId: string): Response {
   const [status, title] = PROBLEMS[code];
   const body = {

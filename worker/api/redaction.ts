@@ -13,7 +13,7 @@ import { redactPathsIn } from '../../core/text/redact-url.ts';
 import { snapshotOf } from './call-object.ts';
 import type { Call } from './operation.ts';
 
-type CallerWithRole = Pick<Call<unknown, unknown>, 'role'>;
+type CallerWithRole = Pick<Call, 'role'>;
 
 export function visibleVersion({ role }: CallerWithRole, version: ConfigVersion): ConfigVersion {
   return role === 'admin' ? version : { ...version, config: redactConfig(version.config) };
@@ -55,7 +55,7 @@ export function visibleEvents<Event extends EventRecord>(
 }
 
 /** For records of traffic: a request that met a route's `match.query` has the secret in its URL. */
-export async function visibleTraffic<T>(call: Call<unknown, unknown>, records: T): Promise<T> {
+export async function visibleTraffic<T>(call: Call, records: T): Promise<T> {
   if (call.role === 'admin') return records;
   const { routes } = (await snapshotOf(call)).config;
   const names = [...new Set(routes.flatMap(({ match }) => Object.keys(match.query ?? {})))];
@@ -67,7 +67,7 @@ export async function visibleTraffic<T>(call: Call<unknown, unknown>, records: T
   );
 }
 
-export async function visibleStats(call: Call<unknown, unknown>, stats: Stats): Promise<Stats> {
+export async function visibleStats(call: Call, stats: Stats): Promise<Stats> {
   return stats.failing === undefined
     ? stats
     : { ...stats, failing: await visibleTraffic(call, stats.failing) };

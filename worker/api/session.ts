@@ -1,6 +1,7 @@
 // Session consistency (read-your-writes) for API requests; not sign-in, which is in browser-session.ts. A bookmark
 // holds the log position that a client has seen in each replica group. This reads the client's bookmark, adds the
 // positions that the request saw, and returns it even with an error, along with a header that marks idempotent replays.
+
 import {
   type Bookmark,
   decodeBookmark,
@@ -13,7 +14,7 @@ import {
   withEpoch,
 } from '../../core/replication/client/bookmark-epoch.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
-import { Problem } from './problem.ts';
+import { badHeader, Problem } from './problem.ts';
 
 const FIELD = 'roundel-bookmark';
 
@@ -85,7 +86,5 @@ function sentBookmark(request: Request): Bookmark {
     reading.reason === 'unknown-version'
       ? 'must be a bookmark of this version: omit one of another version'
       : 'must be a bookmark from a response';
-  throw new Problem('bad-header', `Roundel-Bookmark: ${message}`, {
-    errors: [{ path: 'Roundel-Bookmark', message }],
-  });
+  throw badHeader('Roundel-Bookmark', message);
 }

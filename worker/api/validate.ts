@@ -13,3 +13,12 @@ export function validated<T>(schema: z.ZodType<T>, value: unknown): T {
   if (parsed.success) return parsed.data;
   throw invalid(parsed.error.issues.flatMap((issue) => fieldErrorsOf(issue)));
 }
+
+/** A query parameter that is an integer from 1 to `max`. */
+export function integerUpTo(max: number, message = `must be an integer from 1 to ${max}`) {
+  return z
+    .string()
+    .regex(/^[1-9]\d{0,12}$/, message)
+    .transform(Number)
+    .refine((value) => value <= max, message);
+}

@@ -1,15 +1,16 @@
 // Executes an authorized PURGE or BAN request (purge-method.ts): translates what it selects into a purge of the admin
 // API, for both http and https. A sender that is authorized only by its IP address may be limited to certain routes.
+
 import { routeMark } from '../../core/cache/purging/purge-marks.ts';
 import { inBothSchemes } from '../../core/purge-method/concerned-routes.ts';
 import type { EvaluatedPurge } from '../../core/purge-method/evaluate-purge.ts';
 import type { Selected } from '../../core/purge-method/read-purge.ts';
 import type { Role } from '../api/auth.ts';
-import { snapshotOf } from '../api/call-object.ts';
+import { type Caller, snapshotOf } from '../api/call-object.ts';
 import { invalid } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
 import { type PurgeOptions, purgeSchema, selectionOf } from './purge-options.ts';
-import { type PurgeCaller, purgeSelection, reported } from './run-purge.ts';
+import { purgeSelection, reported } from './run-purge.ts';
 
 export interface PurgeReport {
   readonly id: string;
@@ -22,7 +23,7 @@ export interface PurgeReport {
 
 /** Throws 422 if the request is not understood. */
 export async function purgeSelected(
-  caller: PurgeCaller,
+  caller: Caller,
   by: Role | 'address',
   evaluated: EvaluatedPurge,
 ): Promise<PurgeReport> {

@@ -5,12 +5,10 @@
 import type { Purged, PurgePreview } from '../../core/api/purge.ts';
 import { marksOfScopes } from '../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
-import type { Background } from '../../runtime/waiting.ts';
 import type { Role } from '../api/auth.ts';
-import { callObject, snapshotOf } from '../api/call-object.ts';
+import { type Caller, callObject, snapshotOf } from '../api/call-object.ts';
 import { invalid, Problem } from '../api/problem.ts';
 import type { Session } from '../api/session.ts';
-import type { Edge } from '../isolate/edge.ts';
 import { evictInAllProcesses } from '../processes/peer-purge.ts';
 import { type PurgeOptions, type Selection, selectionOf } from './purge-options.ts';
 
@@ -19,17 +17,12 @@ const PURGE_TIMEOUT_MS = 20_000;
 
 const PREVIEW_TIMEOUT_MS = 10_000;
 
-export interface PurgeCaller {
-  readonly edge: Edge;
-  readonly context: Background;
-}
-
 /** Receives the purge's log position in each group. */
 type SessionObserver = Pick<Session, 'recordPosition' | 'recordMapEpoch'>;
 
 /** `by` is the caller's role. Throws a `Problem` if the guarantee does not hold yet. */
 export async function runPurge(
-  caller: PurgeCaller,
+  caller: Caller,
   by: Role,
   options: PurgeOptions,
   session?: SessionObserver,
@@ -45,7 +38,7 @@ export async function runPurge(
 
 /** For dialects that select more than `PurgeOptions` can express. */
 export async function purgeSelection(
-  { edge }: PurgeCaller,
+  { edge }: Caller,
   by: Role | 'address',
   { warnings, ...selection }: Selection,
   {
@@ -85,11 +78,7 @@ export async function purgeSelection(
 }
 
 /** Counts what the purge would cover, and changes nothing. */
-export async function previewPurge(
-  caller: PurgeCaller,
-  by: Role,
-  options: PurgeOptions,
-): Promise<PurgePreview> {
+export async function previewPurge(caller: Caller, by: Role, options: PurgeOptions): Promise<PurgePreview> {
   const { warnings, ...selection } = selectionOf(options, (await snapshotOf(caller)).config, by);
   const matched = await callObject(
     'purge-unavailable',

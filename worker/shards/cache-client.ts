@@ -2,9 +2,6 @@
 // and store a key), fills (stores) and purges of single keys. If a shard's replica group replies `moved` during
 // resharding, the call is routed again by a newer shard map (router.ts).
 
-import type { FlightHint } from '../../core/cache/coalescing/flight-id.ts';
-import type { ReusePolicy } from '../../core/cache/policy.ts';
-import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { isMapOutdated, readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
@@ -45,29 +42,8 @@ export type Lookup = LookupResult & { readonly groupId: string };
  */
 export type HeldLookup = Lookup | Exclude<FillAwaited, LookupResult>;
 
-export interface LookupOptions {
-  readonly key: string;
-  readonly method: string;
-  readonly fields: Fields;
-  readonly keyParts: SelectingFields;
-  /** The fallback pool that the request would be sent to now, if any. */
-  readonly fallback?: string | null | undefined;
-  /** The cache key drops or reorders parameters of the URL. Default false. */
-  readonly isAlias?: boolean | undefined;
-  readonly policy: ReusePolicy;
+export interface LookupOptions extends Omit<LookupQuery, 'level' | 'bookmark'> {
   readonly readOptions: ReadOptions;
-  readonly wantLease: boolean;
-  readonly isEarly?: boolean;
-  /** Identifies a request that repeats a lookup: the lease may be its own already. */
-  readonly asker?: string;
-  readonly hint?: FlightHint | undefined;
-  readonly validatedAfter?: number | undefined;
-  readonly storesFromSecond?: boolean;
-  readonly crawlThreshold?: number | undefined;
-  readonly tag?: string;
-  /** The log timestamp of the newest change in the key's group that this isolate knows. */
-  readonly seenT?: number | undefined;
-  readonly chunksAbove?: number | undefined;
 }
 
 /**

@@ -91,11 +91,8 @@ export class CallBatcher<O = BatchableOutcome> {
     onLate?: (outcome: O) => void,
   ): Promise<O | null> {
     const { now, waitUntil } = this.#deps;
-    let wake = () => {};
-    const woken = new Promise<true>((resolve) => {
-      wake = () => resolve(true);
-    });
-    const pendingOp: PendingOp<O> = { op, result: null, wake };
+    const { promise: woken, resolve } = Promise.withResolvers<true>();
+    const pendingOp: PendingOp<O> = { op, result: null, wake: () => resolve(true) };
     const bytes = bytesOf(op);
     const open = this.#open.get(kind);
     if (
@@ -185,6 +182,5 @@ async function sendBatch<O>({ pending, call }: Batch<O>): Promise<void> {
 function bytesOf(op: BatchableOp): number {
   if (op.type === 'read') return 0;
   if (op.type === 'lookup') return headerBlockBytes(op.query.fields);
-  const { command } = op;
-  return commandBytes(command);
+  return commandBytes(op.command);
 }

@@ -152,8 +152,11 @@ export class KvClient {
     const bookmarks: Record<string, Viewstamp> = {};
     const deadlineMs = writeDeadlineMs(pending.flatMap(({ chunks }) => chunks));
     await this.#router.routed(map, deadlineMs, async (leg) => {
+      const byGroup = Map.groupBy(pending, ({ op }) =>
+        groupOfKey(leg.map, op.type === 'read' ? op.key : op.command.key),
+      );
       const moved = await Promise.all(
-        [...byGroup(leg.map, pending)].map(async ([group, own]) => {
+        [...byGroup].map(async ([group, own]) => {
           const result = await batchOfShard(this.#caller, leg, group, own, readOptions);
           if (result.type === 'replied') bookmarks[result.reply.groupId] = result.reply.bookmark;
           for (const [i, one] of own.entries()) {
@@ -265,17 +268,6 @@ const SPLIT = { type: 'failed', maybeDone: false, detail: 'the keys have moved t
 
 function unavailable(detail: string): ShardFailure {
   return { type: 'unavailable', detail };
-}
-
-function byGroup(map: ShardMap, ops: readonly PendingOp[]): Map<ShardGroup, PendingOp[]> {
-  const groups = new Map<ShardGroup, PendingOp[]>();
-  for (const one of ops) {
-    const group = groupOfKey(map, one.op.type === 'read' ? one.op.key : one.op.command.key);
-    const own = groups.get(group);
-    if (own === undefined) groups.set(group, [one]);
-    else own.push(one);
-  }
-  return groups;
 }
 
 type ShardBatch = CallOutcome<BatchReply>;

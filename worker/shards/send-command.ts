@@ -1,8 +1,6 @@
 // Sends one write (a command) to the primary of its key's shard, after uploading the chunks of a large body. Every
 // attempt has the same request id, so it takes effect once. The cache client and the key-value client both use it.
-import type { CacheValidity } from '../../core/replication/state/client-requests.ts';
-import type { CommandResult } from '../../core/replication/state/commands.ts';
-import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
+import type { SharedCallOutcome } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import type { BatchableOutcome } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
@@ -18,16 +16,7 @@ export interface ClientDependencies {
   newRequestId(): string;
 }
 
-export interface WriteOutcome {
-  readonly type: 'result';
-  readonly result: CommandResult;
-  readonly groupId: string;
-  readonly bookmark: Viewstamp;
-  /** The request id was already known, and this is its original result. */
-  readonly isRepeat?: boolean | undefined;
-  /** For a stored fill: how long the edge may cache a copy of the response, as after a lookup. */
-  readonly copy?: CacheValidity | undefined;
-}
+export type WriteOutcome = Extract<SharedCallOutcome, { type: 'result' }> & { readonly groupId: string };
 
 /** `isStored`: the shard has the command's chunks already, unless it reports otherwise. */
 export async function sendCommand(

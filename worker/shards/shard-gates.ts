@@ -80,10 +80,8 @@ export class ShardGates {
     }
     const ticket = gate.enter(now());
     if (ticket.state === 'queued') {
-      let wake = () => {};
-      const woken = new Promise<true>((resolve) => {
-        wake = () => resolve(true);
-      });
+      const { promise: woken, resolve } = Promise.withResolvers<true>();
+      const wake = () => resolve(true);
       await waitWithAdaptiveTimeout(woken, gate.queueTimeout(ticket, deadlineMs, wake), now);
     }
     const isAdmitted = ticket.state === 'admitted';

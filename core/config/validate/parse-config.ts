@@ -1,4 +1,5 @@
 // Validates a whole configuration document and fills in the defaults, or names every bad field.
+
 import type { z } from 'zod';
 import { isSecretReference } from '../../secret-reference.ts';
 import { addHints } from '../hints/add-hints.ts';
@@ -7,6 +8,7 @@ import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
 import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from '../schema/json.ts';
 import { fillEjectionDefaults } from '../schema/outlier-schema.ts';
+import type { Path } from '../schema/refuse.ts';
 import { REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
 import { configSchema, poolSchema } from '../schema/schema.ts';
@@ -34,7 +36,6 @@ const WHERE_SECRETS_GO =
   "a health check's `path` and `headers`, and an alert's `url`, `routingKey` and `headers`";
 
 type Issue = z.core.$ZodIssue;
-type Path = readonly PropertyKey[];
 
 /** Never throws. O(size of the document with its effective routes). */
 export function parseConfig(given: unknown): ParsedConfig {

@@ -1,12 +1,13 @@
 // Turns zod validation issues into field paths with plain messages, for the configuration and for the request bodies
 // and queries of the admin API. Messages that a schema defines itself are kept.
+
 import type { z } from 'zod';
 import type { FieldError } from '../schema/field-error.ts';
 import { formatPath } from '../schema/field-error.ts';
 import { getOwn, isJsonObject } from '../schema/json.ts';
+import type { Path } from '../schema/refuse.ts';
 
 type Issue = z.core.$ZodIssue;
-type Path = readonly PropertyKey[];
 
 /** Options for `safeParse`. */
 export const PLAIN_MESSAGES = { reportInput: true, error: messageFor } as const;

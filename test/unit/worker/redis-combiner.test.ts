@@ -1,12 +1,13 @@
 // A client decides by the error whether it may repeat a write, so the combiner must pass each failure on as it is.
+
 import { afterEach, expect, it, vi } from 'vitest';
 import { MemoryBudget } from '../../../core/memory-budget.ts';
 import { seededRandom } from '../../../core/random.ts';
 import { RedisError } from '../../../core/redis/commands/reply.ts';
+import type { Caller } from '../../../worker/api/call-object.ts';
 import { Problem } from '../../../worker/api/problem.ts';
 import { combine } from '../../../worker/kv/redis/combiner.ts';
 import { queuesOf } from '../../../worker/kv/redis/key-queues.ts';
-import type { StoreCaller } from '../../../worker/kv/store/kv-store.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -19,7 +20,7 @@ it.each([
   const log = vi.spyOn(console, 'error').mockImplementation(() => {});
   const caller = {
     edge: { identity: {}, now: () => 0, random: seededRandom(1), budget: new MemoryBudget(() => 0) },
-  } as unknown as StoreCaller;
+  } as unknown as Caller;
   vi.spyOn(queuesOf(caller.edge), 'run').mockResolvedValue([{ thrown }]);
   const jobs = [{ requests: [['INCR', 'n']], isTransaction: false }];
   const { results } = await combine(caller, { namespace: 'app', key: 'n', isolateId: 'a', jobs });

@@ -78,7 +78,7 @@ export const HELD_BACKUP_CALLS: readonly Operation[] = [
   }),
 ];
 
-const send = (call: Call<unknown, unknown>, action: string, request: RetentionRequest) =>
+const send = (call: Call, action: string, request: RetentionRequest) =>
   callDirectory(call, action, (directory) => directory.retention(request));
 
 const change: typeof send = (call, action, request) =>

@@ -11,18 +11,16 @@ import { Problem } from '../../api/problem.ts';
 import { loadClosedGroups } from '../../kv/store/load-entries.ts';
 import { awaitGroupInUse, jobRunningProblem } from '../status/await-job.ts';
 
-type AnyCall = Call<unknown, unknown>;
-
 export const isReplacingId = (id: string): boolean => /^m[0-9a-z]+-[0-9a-z]+$/.test(id) && isSuccessor(id);
 
-const sendJobRequest = (call: AnyCall, request: JobRequest): Promise<JobView> =>
+const sendJobRequest = (call: Call, request: JobRequest): Promise<JobView> =>
   callDirectory(call, 'record the restore', (directory) => directory.job(request));
 
 /**
  * Begins a replacing restore. It first cancels an earlier one that still waits for its file, whose client may be gone
  * or may have lost this call's response.
  */
-export async function beginReplacing(call: AnyCall, leastGeneration: number): Promise<RestoreBegun> {
+export async function beginReplacing(call: Call, leastGeneration: number): Promise<RestoreBegun> {
   const { job: before } = await sendJobRequest(call, { type: 'read' });
   if (before?.kind === 'restore' && before.pairs?.attempt === 0 && !before.pairs.isLoaded) {
     const { job } = await sendJobRequest(call, { type: 'cancel', jobId: before.id });
@@ -40,7 +38,7 @@ export async function beginReplacing(call: AnyCall, leastGeneration: number): Pr
   return { resumed: false, id };
 }
 
-export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
+export async function loadReplacing(call: Call, id: string): Promise<void> {
   const view = await sendJobRequest(call, { type: 'read' });
   const kvPart = kvPartOf(view.job, id);
   if (kvPart === null || kvPart.isLoaded) throw notInProgress();
@@ -51,7 +49,7 @@ export async function loadReplacing(call: AnyCall, id: string): Promise<void> {
 }
 
 /** Returns false if the entries are loaded but have not replaced the old ones yet; call it again then. */
-export async function finishReplacing(call: AnyCall, id: string): Promise<boolean> {
+export async function finishReplacing(call: Call, id: string): Promise<boolean> {
   const { job } = await sendJobRequest(call, { type: 'read' });
   if (job !== null && kvPartOf(job, id) !== null)
     await sendJobRequest(call, { type: 'loaded', jobId: job.id, target: id });
@@ -64,7 +62,7 @@ export async function finishReplacing(call: AnyCall, id: string): Promise<boolea
  * Throws if a replacing restore is in progress. Otherwise a request to finish it by the file's checksum would succeed,
  * as if the restore had already ended.
  */
-export async function mustNotBeReplacing(call: AnyCall): Promise<void> {
+export async function mustNotBeReplacing(call: Call): Promise<void> {
   const { job } = await sendJobRequest(call, { type: 'read' });
   if (job?.kind !== 'restore' || job.isCancelled) return;
   throw new Problem(

@@ -24,8 +24,6 @@ import {
   mustNotBeReplacing,
 } from './replace-data.ts';
 
-type AnyCall = Call<unknown, unknown>;
-
 const beginSchema = z
   .strictObject({
     fence: z.int().min(0).meta({ description: 'From the end line. Later fencing tokens are higher.' }),
@@ -132,19 +130,19 @@ export const RESTORE_CALLS: readonly Operation[] = [
   }),
 ];
 
-function idOf({ path: { id = '' } }: AnyCall): string {
+function idOf({ path: { id = '' } }: Call): string {
   if (/^[0-9a-f]{64}$/.test(id)) return id;
   throw invalid([{ path: 'id', message: 'must be a SHA-256 in lowercase hexadecimal' }]);
 }
 
-async function markerOf({ edge }: AnyCall, map: ShardMap): Promise<{ id: string; etag: string } | null> {
+async function markerOf({ edge }: Call, map: ShardMap): Promise<{ id: string; etag: string } | null> {
   const read = await edge.shards.kv.read(map, MARKER, LINEARIZABLE, true);
   if (read.type === 'absent') return null;
   if (read.type !== 'found') throw failureProblem(read);
   return { id: await new Response(read.body).text(), etag: read.etag };
 }
 
-async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Promise<void> {
+async function writeMarker({ edge }: Call, map: ShardMap, write: Write): Promise<void> {
   const outcome = await edge.shards.kv.write(
     map,
     MARKER,
@@ -154,13 +152,13 @@ async function writeMarker({ edge }: AnyCall, map: ShardMap, write: Write): Prom
   if (outcome.type !== 'result') throw failureProblem(outcome);
 }
 
-async function assertInProgress(call: AnyCall, map: ShardMap): Promise<void> {
+async function assertInProgress(call: Call, map: ShardMap): Promise<void> {
   const id = idOf(call);
   if ((await markerOf(call, map))?.id !== id) throw notInProgress();
 }
 
 /** Scans for a live entry. The row count is not enough, because expired and purged rows may still be stored. */
-async function hasEntries({ edge }: AnyCall, group: ShardGroup): Promise<boolean> {
+async function hasEntries({ edge }: Call, group: ShardGroup): Promise<boolean> {
   for (let from: FeedCursor | null = null; ; ) {
     const lines = await edge.shards.kv.exportLines(group, 'linearizable', from);
     if (lines.type !== 'lines') throw failureProblem(lines);

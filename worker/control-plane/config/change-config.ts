@@ -14,20 +14,28 @@ import { invalid, Problem } from '../../api/problem.ts';
 import { flag } from '../../api/validate.ts';
 import { versionTag } from './version-tags.ts';
 
-export const changeQuery = z.strictObject({
+const changeQuery = z.strictObject({
   dryRun: flag.optional().meta({ description: '1: validate and preview only, without a change.' }),
 });
 type ChangeQuery = z.output<typeof changeQuery>;
 
-export const changeHeaders = z.object({
+const changeHeaders = z.object({
   'If-Match': z.string().optional().describe('Versions accepted as current: `"v12"`, a list, or `*`.'),
 });
 
-export const versionResponses: Readonly<Record<number, ResponseDefinition>> = {
+const versionResponses: Readonly<Record<number, ResponseDefinition>> = {
   200: {
     description: 'The current version; with dryRun, what would change.',
     schema: z.union([changedSchema, dryRunSchema]),
   },
+};
+
+/** What all operations that change the configuration have in common. */
+export const CHANGE = {
+  allowed: [],
+  query: changeQuery,
+  headers: changeHeaders,
+  responses: versionResponses,
 };
 
 /** Sent by `npm start` only: the digest of the configuration file that the body was read from. */

@@ -11,11 +11,11 @@ import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
 import { flag } from '../../api/validate.ts';
-import { changeConfig, changeHeaders, changeQuery, versionResponses } from './change-config.ts';
+import { CHANGE, changeConfig } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
 const documentResponses = {
-  ...versionResponses,
+  ...CHANGE.responses,
   409: { description: 'It would change the shards while a job runs.' },
 };
 
@@ -42,14 +42,12 @@ export const CONFIG_CALLS: readonly Operation[] = [
   }),
 
   operation({
+    ...CHANGE,
     method: 'PUT',
     path: '/v1/config',
-    allowed: [],
     summary:
       'Replaces the configuration. An unchanged document creates no new version. The response of GET ' +
       'is also accepted: without If-Match, its version must still be the current one.',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: false },
     responses: documentResponses,
     handle(call) {
@@ -59,12 +57,10 @@ export const CONFIG_CALLS: readonly Operation[] = [
   }),
 
   operation({
+    ...CHANGE,
     method: 'PATCH',
     path: '/v1/config',
-    allowed: [],
     summary: 'Changes the configuration by a merge patch (RFC 7396).',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Config', mergePatch: true },
     responses: documentResponses,
     handle(call) {
@@ -120,14 +116,11 @@ export const CONFIG_CALLS: readonly Operation[] = [
   }),
 
   operation({
+    ...CHANGE,
     method: 'POST',
     path: '/v1/config/rollback',
-    allowed: [],
     summary: 'Rolls back: creates a new version with the content of an old one.',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'json', schema: z.strictObject({ version: z.int().min(1) }).meta({ id: 'Rollback' }) },
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'rollback', version: call.body.version }),
   }),
 ];

@@ -9,13 +9,13 @@ import { callDirectory } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleVersion } from '../../api/redaction.ts';
-import { changeConfig, changeHeaders, changeQuery, versionResponses } from './change-config.ts';
+import { CHANGE, changeConfig } from './change-config.ts';
 import { notModified, versionTag } from './version-tags.ts';
 
 const POOL = '/v1/pools/{pool}';
 const BACKEND = '/v1/pools/{pool}/backends/{backend}';
 
-async function readCurrent(call: Call<unknown, unknown>): Promise<ConfigVersion> {
+async function readCurrent(call: Call): Promise<ConfigVersion> {
   const current = await callDirectory(call, 'read the configuration', (directory) => directory.current());
   return visibleVersion(call, current);
 }
@@ -27,8 +27,8 @@ function poolIn(current: ConfigVersion, name: string): PoolDocument {
   return pool;
 }
 
-const poolOf = (call: Call<unknown, unknown>): string => call.path.pool ?? '';
-const backendOf = (call: Call<unknown, unknown>) => ({
+const poolOf = (call: Call): string => call.path.pool ?? '';
+const backendOf = (call: Call) => ({
   pool: poolOf(call),
   backend: call.path.backend ?? '',
 });
@@ -73,35 +73,26 @@ export const POOL_CALLS: readonly Operation[] = [
     },
   }),
   operation({
+    ...CHANGE,
     method: 'PUT',
     path: POOL,
-    allowed: [],
     summary: 'Creates or replaces a pool.',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Pool', mergePatch: false },
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'putPool', pool: poolOf(call), value: call.body }),
   }),
   operation({
+    ...CHANGE,
     method: 'PATCH',
     path: POOL,
-    allowed: [],
     summary: 'Changes a pool by a merge patch (RFC 7396).',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Pool', mergePatch: true },
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'mergePool', pool: poolOf(call), patch: call.body }),
   }),
   operation({
+    ...CHANGE,
     method: 'DELETE',
     path: POOL,
-    allowed: [],
     summary: 'Removes a pool. No route and no other pool may refer to it.',
-    query: changeQuery,
-    headers: changeHeaders,
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'deletePool', pool: poolOf(call) }),
   }),
 
@@ -120,47 +111,35 @@ export const POOL_CALLS: readonly Operation[] = [
     },
   }),
   operation({
+    ...CHANGE,
     method: 'PUT',
     path: BACKEND,
-    allowed: [],
     summary: 'Creates or replaces a backend; "id" may be left out.',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Backend', mergePatch: false },
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'putBackend', ...backendOf(call), value: call.body }),
   }),
   operation({
+    ...CHANGE,
     method: 'PATCH',
     path: BACKEND,
-    allowed: [],
     summary: 'Changes a backend by a merge patch (RFC 7396).',
-    query: changeQuery,
-    headers: changeHeaders,
     body: { type: 'document', describedBy: 'Backend', mergePatch: true },
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'mergeBackend', ...backendOf(call), patch: call.body }),
   }),
   operation({
+    ...CHANGE,
     method: 'DELETE',
     path: BACKEND,
-    allowed: [],
     summary: 'Removes a backend.',
-    query: changeQuery,
-    headers: changeHeaders,
-    responses: versionResponses,
     handle: (call) => changeConfig(call, { type: 'deleteBackend', ...backendOf(call) }),
   }),
 
   ...Object.entries(STATE_BY_ACTION).map(([verb, state]) =>
     operation({
+      ...CHANGE,
       method: 'POST',
       path: `${BACKEND}/${verb}`,
-      allowed: [],
       summary: `Sets the backend's state to "${state}".`,
-      query: changeQuery,
-      headers: changeHeaders,
-      responses: versionResponses,
       handle: (call) => changeConfig(call, { type: 'setBackendState', ...backendOf(call), state }),
     }),
   ),

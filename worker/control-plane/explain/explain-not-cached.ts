@@ -15,7 +15,7 @@ const NOT_MISSES: ReadonlySet<string> = new Set(['hit', 'method', 'refused']);
 const ROUTE_REASONS_MAX = 3;
 
 export async function explainNotCached(
-  call: Call<unknown, unknown>,
+  call: Call,
   { config }: EdgeSnapshot,
   { route, cache, cacheKey }: Explained,
 ): Promise<Explained['notCached']> {

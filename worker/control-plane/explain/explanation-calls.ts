@@ -7,6 +7,7 @@ import { callObject, callTelemetry, TELEMETRY_TIMEOUT_MS } from '../../api/call-
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
+import { integerUpTo } from '../../api/validate.ts';
 
 const TTL_SECONDS_DEFAULT = 300;
 const TTL_SECONDS_MAX = 3_600;
@@ -14,26 +15,17 @@ const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 100;
 
 const tokenQuery = z.strictObject({
-  ttlSeconds: wholeNumber(TTL_SECONDS_MAX)
+  ttlSeconds: integerUpTo(TTL_SECONDS_MAX)
     .optional()
     .meta({ description: `1–${TTL_SECONDS_MAX}, default ${TTL_SECONDS_DEFAULT}.` }),
 });
 
 const listQuery = z.strictObject({
   route: z.string().min(1).max(128).optional().meta({ description: 'Id of a route. Default: all routes.' }),
-  limit: wholeNumber(LIMIT_MAX)
+  limit: integerUpTo(LIMIT_MAX)
     .optional()
     .meta({ description: `1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
-
-function wholeNumber(max: number) {
-  const message = `must be an integer from 1 to ${max}`;
-  return z
-    .string()
-    .regex(/^[1-9]\d{0,3}$/, message)
-    .transform(Number)
-    .refine((given) => given <= max, message);
-}
 
 export const EXPLANATION_CALLS: readonly Operation[] = [
   operation({

@@ -50,7 +50,7 @@ export const HOST_EVENTS_CALL: Operation = operation({
   },
 });
 
-async function record(call: Call<unknown, unknown>, events: readonly HostEvent[]): Promise<void> {
+async function record(call: Call, events: readonly HostEvent[]): Promise<void> {
   const { edge } = call;
   const { held, alerts } = hostStateOf(edge);
   const isDiskFull = held.mergeWith(null, edge.now()).active.some(isFullDisk);

@@ -24,7 +24,7 @@ const WAIT_MS = 1_000;
 const FAILED: DeliveryOutcome = { isDelivered: false };
 
 export async function sendFallbackAlerts(
-  { edge, context }: Call<unknown, unknown>,
+  { edge, context }: Call,
   events: readonly HostEvent[],
 ): Promise<void> {
   const snapshot = await edge.snapshots.current(context);

@@ -16,7 +16,7 @@ const POLL_MS = 100;
  * if the group was discarded, and `pending` on timeout.
  */
 export async function awaitGroupInUse(
-  call: Call<unknown, unknown>,
+  call: Call,
   groupId: string,
 ): Promise<'in-use' | 'pending' | 'dropped'> {
   const until = call.edge.now() + WAIT_MS;

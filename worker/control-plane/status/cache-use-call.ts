@@ -4,20 +4,16 @@
 import * as z from 'zod';
 import { type CacheUse, cacheUseSchema } from '../../../core/api/telemetry.ts';
 import type { FrequentName } from '../../../core/metrics/heavy-hitters.ts';
-import { callTelemetry } from '../../api/call-object.ts';
+import { readTelemetry } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
+import { integerUpTo } from '../../api/validate.ts';
 
 const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 100;
-const LIMIT_MESSAGE = `must be an integer from 1 to ${LIMIT_MAX}`;
 
 const cacheUseQuery = z.strictObject({
-  limit: z
-    .string()
-    .regex(/^[1-9]\d{0,2}$/, LIMIT_MESSAGE)
-    .transform(Number)
-    .refine((limit) => limit <= LIMIT_MAX, LIMIT_MESSAGE)
+  limit: integerUpTo(LIMIT_MAX)
     .optional()
     .meta({ description: `Number of URLs, and of tags. 1–${LIMIT_MAX}, default ${LIMIT_DEFAULT}.` }),
 });
@@ -34,14 +30,9 @@ export const CACHE_USE_CALL: Operation = operation({
   responses: { 200: { description: 'Up to ten seconds behind.', schema: cacheUseSchema } },
   async handle(call) {
     const { limit = LIMIT_DEFAULT } = call.query;
-    const [{ since, urls, tags }, report] = await callTelemetry(
-      call,
-      'read the top URLs',
-      async (telemetry) => {
-        await call.edge.telemetry.flush();
-        // During an upgrade, the object may not know this call yet.
-        return Promise.all([telemetry.cacheUse(limit), telemetry.notCached().catch(() => null)]);
-      },
+    const [{ since, urls, tags }, report] = await readTelemetry(call, 'read the top URLs', (telemetry) =>
+      // During an upgrade, the object may not know this call yet.
+      Promise.all([telemetry.cacheUse(limit), telemetry.notCached().catch(() => null)]),
     );
     const withReasons = urls.map((one) => {
       const notCached = report?.urls.find(({ url }) => url === one.name)?.reasons;

@@ -9,7 +9,7 @@ import { monitorVantagesOf } from '../../../core/discovery/discovered-backends.t
 import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
 import { callDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
-import { Problem } from '../../api/problem.ts';
+import type { Problem } from '../../api/problem.ts';
 import { visibleDiagnostics } from '../../api/redaction.ts';
 import { ejectedUntil } from '../../isolate/backend-condition.ts';
 import { type Probes, poolHealth } from './describe-health.ts';
@@ -30,7 +30,7 @@ export const HEALTH_CALL: Operation = operation({
 });
 
 /** Returns the health of all pools, with the configuration that it belongs to. */
-export async function healthOf(call: Call<unknown, unknown>): Promise<Health & { readonly config: Config }> {
+export async function healthOf(call: Call): Promise<Health & { readonly config: Config }> {
   const reply = await callDirectory(call, 'read the health status', (directory) =>
     directory.snapshot({ version: 0, healthEpoch: -1, mapEpoch: -1 }),
   );
@@ -60,7 +60,7 @@ export async function healthOf(call: Call<unknown, unknown>): Promise<Health & {
  * It is empty if Telemetry does not respond. Never rejects.
  */
 async function passiveHealthOf(
-  { edge }: Call<unknown, unknown>,
+  { edge }: Call,
   { pools }: Config,
 ): Promise<ReadonlyMap<string, PassiveHealth>> {
   if (Object.values(pools).every(({ health }) => health)) return new Map();
@@ -77,7 +77,7 @@ async function passiveHealthOf(
 }
 
 /** Ejections by this edge. It knows none of a pool that it has not used. */
-function ejectionsOf({ edge }: Call<unknown, unknown>, name: string): (backend: string) => number | null {
+function ejectionsOf({ edge }: Call, name: string): (backend: string) => number | null {
   const snapshot = edge.snapshots.peek();
   const pool = snapshot && edge.pools.get(snapshot, name);
   if (!pool) return () => null;
@@ -85,34 +85,26 @@ function ejectionsOf({ edge }: Call<unknown, unknown>, name: string): (backend: 
 }
 
 /** Never rejects. */
-async function discoveryOf({ edge }: Call<unknown, unknown>, name: string, pool: Pool) {
+async function discoveryOf({ edge }: Call, name: string, pool: Pool) {
   const [vantage] = monitorVantagesOf(pool);
   if (pool.discovery === undefined || vantage === undefined) return {};
-  const status = await callObject(
-    'directory-unavailable',
-    'reach the health monitor',
-    MONITOR_TIMEOUT_MS,
-    () => edge.healthMonitor(name, vantage).lookupStatus(),
-  ).catch(({ message }: Error) => ({
-    lastSuccessAt: null,
-    emptySince: null,
-    lastError: message,
-    skipped: [],
-  }));
+  const status = await callMonitor(() => edge.healthMonitor(name, vantage).lookupStatus()).catch(
+    ({ message }: Error) => ({
+      lastSuccessAt: null,
+      emptySince: null,
+      lastError: message,
+      skipped: [],
+    }),
+  );
   return { discovery: { type: pool.discovery.type, ...status, skipped: [...status.skipped] } };
 }
 
-async function probesOf(call: Call<unknown, unknown>, pool: string, vantage: string): Promise<Probes> {
-  try {
-    const states = await callObject(
-      'directory-unavailable',
-      'reach the health monitor',
-      MONITOR_TIMEOUT_MS,
-      () => call.edge.healthMonitor(pool, vantage).status(),
-    );
-    return { type: 'seen', states };
-  } catch (error) {
-    if (error instanceof Problem) return { type: 'silent', why: error.message };
-    throw error;
-  }
+function probesOf({ edge }: Call, pool: string, vantage: string): Promise<Probes> {
+  return callMonitor(() => edge.healthMonitor(pool, vantage).status()).then(
+    (states) => ({ type: 'seen', states }),
+    ({ message }: Problem) => ({ type: 'silent', why: message }),
+  );
 }
+
+const callMonitor = <T>(invoke: () => Promise<T>): Promise<T> =>
+  callObject('directory-unavailable', 'reach the health monitor', MONITOR_TIMEOUT_MS, invoke);

@@ -13,11 +13,7 @@ import { awaitGroupInUse, jobRunningProblem } from './await-job.ts';
  * Returns null if there are no entries to keep; the caller then resets the shard to an empty one. A repeated call joins
  * the job of the first.
  */
-export async function resetFromSurvivor(
-  call: Call<unknown, unknown>,
-  before: ShardGroup,
-  replicas: ShardStatus['members'],
-) {
+export async function resetFromSurvivor(call: Call, before: ShardGroup, replicas: ShardStatus['members']) {
   if (!mayHold(before, 'pairs')) return null;
   const logs = replicas.map(({ status }) => status?.last);
   const best = bestSurvivor(logs);

@@ -1,9 +1,10 @@
 // The Prometheus metrics endpoint. Counters come from the Telemetry object, and backends from this edge's snapshot. The
 // shards are queried only once a minute, since each query would keep their objects awake.
+
 import { fullDiskMetricsText, type MetricsInputs, metricsText } from '../../../core/metrics/metrics.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { VERSION } from '../../../core/version.ts';
-import { callObject, callTelemetry, snapshotOf } from '../../api/call-object.ts';
+import { callObject, readTelemetry, snapshotOf } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
 import { Problem } from '../../api/problem.ts';
 import { healthStatusOf } from '../../isolate/backend-condition.ts';
@@ -36,10 +37,7 @@ export const METRICS_CALL: Operation = operation({
     const snapshot = await snapshotOf(call);
     const { backup: settings } = snapshot.config;
     const [counted, shards, backup] = await Promise.all([
-      callTelemetry(call, 'read the counters', async (telemetry) => {
-        await edge.telemetry.flush();
-        return telemetry.counted();
-      }).catch(fallBackTo(null)),
+      readTelemetry(call, 'read the counters', (telemetry) => telemetry.counted()).catch(fallBackTo(null)),
       recentShards(call).catch(fallBackTo({ shards: [] })),
       settings &&
         callObject('internal', 'read the backup status', BACKUP_TIMEOUT_MS, () =>
@@ -70,7 +68,7 @@ function fallBackTo<T>(instead: T): (error: unknown) => T {
   };
 }
 
-async function recentShards(call: Call<unknown, unknown>): Promise<Shards> {
+async function recentShards(call: Call): Promise<Shards> {
   const { edge } = call;
   const known = shardsSeen.get(edge.identity);
   const nowMs = edge.now();

@@ -17,7 +17,7 @@ const MAP_POLL_MS = 100;
  * Replaces each key-value group of a lower generation by a new, empty one. A repeat does nothing.
  * Resolves once this edge has the new map.
  */
-export async function raiseFences(call: Call<unknown, unknown>, generation: number): Promise<void> {
+export async function raiseFences(call: Call, generation: number): Promise<void> {
   const low = (await latestShardMap(call)).groups.filter(
     (group) => mayHold(group, 'pairs') && generationOf(group.groupId) < generation,
   );

@@ -144,9 +144,7 @@ export const REPAIR_CALLS: readonly Operation[] = [
   }),
 ];
 
-type AnyCall = Call<unknown, unknown>;
-
-async function groupOf(call: AnyCall): Promise<ShardGroup> {
+async function groupOf(call: Call): Promise<ShardGroup> {
   const map = await latestShardMap(call);
   const group = map.groups.find(({ shard }) => shard === numberIn(call.path.shard));
   if (group === undefined) throw notFound(`shard ${call.path.shard}`);
@@ -162,7 +160,7 @@ function numberIn(text: string | undefined): number {
   return /^\d{1,6}$/.test(text ?? '') ? Number(text) : Number.NaN;
 }
 
-async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> {
+async function statusOf(call: Call, group: ShardGroup): Promise<ShardStatus> {
   const statuses = await callObject('shard-unavailable', 'reach the shard', STATUS_TIMEOUT_MS, () =>
     statusOfShards(call.edge.shards.caller, { epoch: 0, slots: [], groups: [group] }),
   );
@@ -172,7 +170,7 @@ async function statusOf(call: AnyCall, group: ShardGroup): Promise<ShardStatus> 
 }
 
 /** Erases all replicas of the group. Returns the names of those that did not respond. */
-export async function eraseReplicas(call: AnyCall, group: ShardGroup): Promise<string[]> {
+export async function eraseReplicas(call: Call, group: ShardGroup): Promise<string[]> {
   const results = await Promise.allSettled(
     group.members.map((_, index) => eraseReplica(call.edge.shards.caller, group, index)),
   );

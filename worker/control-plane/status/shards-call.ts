@@ -13,8 +13,6 @@ import type { ShardStatus } from '../../shards/shard-admin.ts';
 import { statusOfShards } from '../../shards/shard-admin.ts';
 import { describeShard } from './describe-shard.ts';
 
-type AnyCall = Call<unknown, unknown>;
-
 const STATUS_TIMEOUT_MS = 10_000;
 const JOB_TIMEOUT_MS = 5_000;
 const CANCEL_WAIT_MS = 5_000;
@@ -96,7 +94,7 @@ export const SHARDS_CALLS: readonly Operation[] = [
  * Waits briefly for a cancelled job to end, so that it does not block the caller's next change. Returns the job if it
  * is still cleaning up.
  */
-async function awaitCleanup(call: AnyCall): Promise<ShardJobStatus | null> {
+async function awaitCleanup(call: Call): Promise<ShardJobStatus | null> {
   const until = call.edge.now() + CANCEL_WAIT_MS;
   for (;;) {
     const { job } = await callDirectory(call, 'read the cancelled job', (directory) => directory.shardJob());
@@ -107,18 +105,18 @@ async function awaitCleanup(call: AnyCall): Promise<ShardJobStatus | null> {
 }
 
 /** Null if the Directory does not respond, or is of an earlier release. */
-export function shardJobOf({ edge }: AnyCall, timeoutMs: number) {
+export function shardJobOf({ edge }: Call, timeoutMs: number) {
   return callObject('directory-unavailable', 'read the job', timeoutMs, () =>
     edge.directory().shardJob(),
   ).catch(() => null);
 }
 
-export async function shardsOf(call: AnyCall, map?: ShardMap): Promise<Shard[]> {
+export async function shardsOf(call: Call, map?: ShardMap): Promise<Shard[]> {
   return (await shardStatusesOf(call, map)).map(describeShard);
 }
 
 /** `map` defaults to this edge's shard map. */
-export async function shardStatusesOf(call: AnyCall, map?: ShardMap): Promise<readonly ShardStatus[]> {
+export async function shardStatusesOf(call: Call, map?: ShardMap): Promise<readonly ShardStatus[]> {
   const shardMap = map ?? (await shardMapOf(call));
   return callObject('shard-unavailable', 'reach the shards', STATUS_TIMEOUT_MS, () =>
     statusOfShards(call.edge.shards.caller, shardMap),

@@ -44,7 +44,7 @@ export const STATUS_CALL: Operation = operation({
   },
 });
 
-async function collectStatus(call: Call<unknown, unknown>): Promise<StatusInputs> {
+async function collectStatus(call: Call): Promise<StatusInputs> {
   const { edge } = call;
   const [
     { version, backup },
@@ -83,9 +83,7 @@ async function collectStatus(call: Call<unknown, unknown>): Promise<StatusInputs
   };
 }
 
-async function shardsAndRestore(
-  call: Call<unknown, unknown>,
-): Promise<Pick<StatusInputs, 'shards' | 'restore'>> {
+async function shardsAndRestore(call: Call): Promise<Pick<StatusInputs, 'shards' | 'restore'>> {
   const statuses = await tryQuery('reach the shards', () => shardStatusesOf(call));
   if (statuses.type === 'silent') return { shards: statuses };
   const replicas = statuses.value.flatMap((shard) => shard.members);
@@ -101,9 +99,7 @@ async function shardsAndRestore(
   };
 }
 
-async function configAndBackup({
-  edge,
-}: Call<unknown, unknown>): Promise<Pick<StatusInputs, 'version' | 'backup'>> {
+async function configAndBackup({ edge }: Call): Promise<Pick<StatusInputs, 'version' | 'backup'>> {
   const current = await tryQuery('read the configuration', () => edge.directory().current());
   if (current.type === 'silent') return { version: current };
   const { version, createdAt, createdBy, config } = current.value;
@@ -119,7 +115,7 @@ async function configAndBackup({
 }
 
 async function telemetryOf(
-  call: Call<unknown, unknown>,
+  call: Call,
 ): Promise<[StatusInputs['stats'], StatusInputs['events'], StatusInputs['incidents']]> {
   const { edge } = call;
   // Includes what this edge has counted just now.
@@ -135,7 +131,7 @@ async function telemetryOf(
   ]);
 }
 
-async function incidentsOf(call: Call<unknown, unknown>): Promise<StatusInputs['incidents']> {
+async function incidentsOf(call: Call): Promise<StatusInputs['incidents']> {
   const { edge } = call;
   const stored = await tryQuery('read the incidents', () => edge.telemetryObject().incidents());
   const { active } = hostStateOf(edge).held.mergeWith(

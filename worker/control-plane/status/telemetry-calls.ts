@@ -4,10 +4,11 @@
 import * as z from 'zod';
 import { type EventsPage, eventsPageSchema, type Stats, statsSchema } from '../../../core/api/telemetry.ts';
 import { detailOf, isProblemEvent, messageOf, type StoredEvent } from '../../../core/events/event.ts';
-import { callTelemetry } from '../../api/call-object.ts';
+import { callTelemetry, readTelemetry } from '../../api/call-object.ts';
 import { asTime } from '../../api/instants.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import { visibleEvents, visibleStats, visibleTraffic } from '../../api/redaction.ts';
+import { integerUpTo } from '../../api/validate.ts';
 import { hostStateOf } from '../host/host-state.ts';
 
 const PAGE_DEFAULT = 100;
@@ -19,11 +20,7 @@ const eventsQuery = z.strictObject({
     .regex(/^[1-9]\d{0,14}$/, 'must be a cursor of an earlier page')
     .optional()
     .meta({ description: 'The cursor of the previous page.' }),
-  limit: z
-    .string()
-    .regex(/^[1-9]\d{0,3}$/, `must be an integer from 1 to ${PAGE_MAX}`)
-    .transform(Number)
-    .refine((limit) => limit <= PAGE_MAX, `must be an integer from 1 to ${PAGE_MAX}`)
+  limit: integerUpTo(PAGE_MAX)
     .optional()
     .meta({ description: `1–${PAGE_MAX}, default ${PAGE_DEFAULT}.` }),
   requestId: z
@@ -46,7 +43,7 @@ const statsQuery = z.strictObject({
  * The supervisor polls the events, and an idle edge receives no other requests. That edge must learn of new alert
  * receivers while the Directory still works, since it sends the alert for a full disk.
  */
-function followConfig({ edge, context }: Call<unknown, unknown>, events: readonly StoredEvent[]): void {
+function followConfig({ edge, context }: Call, events: readonly StoredEvent[]): void {
   const known = edge.snapshots.peek()?.version ?? Number.POSITIVE_INFINITY;
   if (events.some((event) => event.type === 'config-changed' && detailOf(event).version > known)) {
     context.waitUntil(Promise.resolve(edge.snapshots.current(context)));
@@ -59,20 +56,15 @@ interface StoredPage {
   readonly partial?: true;
 }
 
-async function pageOfRequest(call: Call<unknown, unknown>, id: string, limit: number) {
-  const { events, request } = await callTelemetry(call, 'find the request', async (telemetry) => {
-    await call.edge.telemetry.flush();
-    return telemetry.findRequest(id, limit);
-  });
+async function pageOfRequest(call: Call, id: string, limit: number) {
+  const { events, request } = await readTelemetry(call, 'find the request', (telemetry) =>
+    telemetry.findRequest(id, limit),
+  );
   return { events, cursor: null, ...(request && { request: await visibleTraffic(call, request) }) };
 }
 
 /** The first page includes the supervisor's events that only this edge's memory holds. */
-async function eventsPage(
-  call: Call<unknown, unknown>,
-  after: string | null,
-  limit: number,
-): Promise<StoredPage> {
+async function eventsPage(call: Call, after: string | null, limit: number): Promise<StoredPage> {
   const { held } = hostStateOf(call.edge);
   const inMemory = after === null ? held.mergeWith(null, call.edge.now()).unstored : [];
   if (inMemory.length === 0)
@@ -136,10 +128,9 @@ export const TELEMETRY_CALLS: readonly Operation[] = [
     query: statsQuery,
     responses: { 200: { description: 'Counted since the deployment was created.', schema: statsSchema } },
     async handle(call) {
-      const stats = await callTelemetry(call, 'read the counters', async (telemetry) => {
-        await call.edge.telemetry.flush();
-        return telemetry.stats(call.edge.now(), call.query.after);
-      });
+      const stats = await readTelemetry(call, 'read the counters', (telemetry) =>
+        telemetry.stats(call.edge.now(), call.query.after),
+      );
       return json<Stats>(await visibleStats(call, stats));
     },
   }),

@@ -1,34 +1,26 @@
 // The admin API endpoints that show which routes and URLs fail or are slow (`GET traffic`), and live requests
 // (`GET tail`), from the Telemetry object.
+
 import * as z from 'zod';
 import { type Tail, type Traffic, tailSchema, trafficSchema } from '../../../core/api/diagnostics.ts';
 import { NOT_CACHED_REASONS } from '../../../core/cache/not-cached-reasons.ts';
 import { RANKED_MAX } from '../../../core/metrics/traffic-summary.ts';
-import { callTelemetry, snapshotOf } from '../../api/call-object.ts';
+import { readTelemetry, snapshotOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { visibleTraffic } from '../../api/redaction.ts';
+import { integerUpTo } from '../../api/validate.ts';
 
 const MINUTES_DEFAULT = 15;
 const LIMIT_DEFAULT = 10;
 
-function integerUpTo(max: number, description: string) {
-  const message = `must be an integer from 1 to ${max}`;
-  return z
-    .string()
-    .regex(/^[1-9]\d{0,2}$/, message)
-    .transform(Number)
-    .refine((value) => value <= max, message)
-    .optional()
-    .meta({ description });
-}
-
 const trafficQuery = z.strictObject({
-  minutes: integerUpTo(60, `How far to look back at least. 1–60, default ${MINUTES_DEFAULT}.`),
-  limit: integerUpTo(
-    RANKED_MAX,
-    `Length of each list of URLs or requests. 1–${RANKED_MAX}, default ${LIMIT_DEFAULT}.`,
-  ),
+  minutes: integerUpTo(60)
+    .optional()
+    .describe(`How far to look back at least. 1–60, default ${MINUTES_DEFAULT}.`),
+  limit: integerUpTo(RANKED_MAX)
+    .optional()
+    .describe(`Length of each list of URLs or requests. 1–${RANKED_MAX}, default ${LIMIT_DEFAULT}.`),
 });
 
 const CACHE_FILTERS: readonly string[] = [
@@ -73,10 +65,9 @@ export const TRAFFIC_CALLS: readonly Operation[] = [
     responses: { 200: { description: 'Up to ten seconds behind.', schema: trafficSchema } },
     async handle(call) {
       const { minutes = MINUTES_DEFAULT, limit = LIMIT_DEFAULT } = call.query;
-      const traffic = await callTelemetry(call, 'read the traffic', async (telemetry) => {
-        await call.edge.telemetry.flush();
-        return telemetry.traffic(minutes, limit);
-      });
+      const traffic = await readTelemetry(call, 'read the traffic', (telemetry) =>
+        telemetry.traffic(minutes, limit),
+      );
       return json<Traffic>(await visibleTraffic(call, traffic));
     },
   }),
@@ -96,10 +87,9 @@ export const TRAFFIC_CALLS: readonly Operation[] = [
         if (!routes.some(({ id }) => id === route))
           throw invalid([{ path: 'route', message: `no route has the id "${route}"` }]);
       }
-      const tail = await callTelemetry(call, 'read the live requests', async (telemetry) => {
-        await call.edge.telemetry.flush();
-        return telemetry.tail(filter, after);
-      });
+      const tail = await readTelemetry(call, 'read the live requests', (telemetry) =>
+        telemetry.tail(filter, after),
+      );
       if (tail === null)
         throw new Problem('telemetry-unavailable', 'Cannot start a tail: ten with other filters are open');
       return json<Tail>(await visibleTraffic(call, tail));

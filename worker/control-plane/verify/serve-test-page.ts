@@ -1,6 +1,7 @@
 // Serves a generated test page through the data plane, so that `roundel verify` can test the real caches and shards.
 // Its route and origin exist only for that request, so it works with any configuration, and no other request can take
 // the route.
+
 import { type Config, configSchema } from '../../../core/config/schema/schema.ts';
 import { requestedRanges } from '../../../core/http/caching/ranges.ts';
 import type { Consistency } from '../../../core/replication/client/read-level.ts';
@@ -11,6 +12,7 @@ import {
   VERIFY_TTL_SECONDS,
   verifyTag,
 } from '../../../core/test-page.ts';
+import type { Call } from '../../api/operation.ts';
 import { handleRequest } from '../../data-plane/handle-request.ts';
 import type { Edge, EdgeSnapshot, SnapshotSource } from '../../isolate/edge.ts';
 import { PoolRegistry } from '../../isolate/pool-registry.ts';
@@ -47,15 +49,8 @@ const PASSED_HEADERS = ['accept-encoding', 'range', 'if-range'];
 
 export const urlOfPage = (run: string, page: string): string => `${ORIGIN}/${run}/${page}`;
 
-interface PageRequest {
-  readonly request: Request;
-  readonly edge: Edge;
-  readonly context: ExecutionContext;
-  readonly requestId: string;
-}
-
 export async function serveTestPage(
-  { request, edge, context, requestId }: PageRequest,
+  { request, edge, context, requestId }: Call,
   snapshot: EdgeSnapshot,
   { run, page }: { readonly run: string; readonly page: string },
   consistency: Consistency,

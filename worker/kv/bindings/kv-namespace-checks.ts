@@ -2,20 +2,22 @@
 // KV rejects, with the same status codes and messages, since code may match on them:
 // https://developers.cloudflare.com/kv/platform/limits/
 
-import { LARGE_VALUE_MAX_BYTES, METADATA_MAX_BYTES } from '../../../core/entry-rules.ts';
+import {
+  KEY_MAX_BYTES,
+  LARGE_VALUE_MAX_BYTES,
+  METADATA_MAX_BYTES,
+  utf8Bytes,
+} from '../../../core/entry-rules.ts';
 import { API_IDLE_MS, readStream, StreamTooLong } from '../../../runtime/read-stream.ts';
 import type { GetOptions, KvListOptions, KvPutOptions, ValueType } from '../../types/kv-namespace-options.ts';
 import { bytesIn } from '../store/kv-value.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 
-const KEY_BYTES_MAX = 512;
 const KEYS_MAX = 100;
 const CACHE_TTL_MIN_SECONDS = 30;
 const TTL_MIN_SECONDS = 60;
 const TYPES = ['text', 'json', 'arrayBuffer', 'stream'];
 const LIST_MAX = 1_000;
-
-const byteLength = (text: string) => new TextEncoder().encode(text).byteLength;
 
 /** As the runtime converts an argument that is declared as `int`. */
 function intOf(value: unknown): number | undefined {
@@ -41,10 +43,10 @@ export function checkedKey(given: unknown, call: string): string {
 }
 
 function checkKeyLength(key: string, call: string): void {
-  const bytes = byteLength(key);
-  if (bytes <= KEY_BYTES_MAX) return;
+  const bytes = utf8Bytes(key);
+  if (bytes <= KEY_MAX_BYTES) return;
   throw new Error(
-    `KV ${call} failed: 414 UTF-8 encoded length of ${bytes} exceeds key length limit of ${KEY_BYTES_MAX}.`,
+    `KV ${call} failed: 414 UTF-8 encoded length of ${bytes} exceeds key length limit of ${KEY_MAX_BYTES}.`,
   );
 }
 
@@ -109,7 +111,7 @@ export function checkedTtlMs(options: KvPutOptions, nowMs: number): number | nul
 }
 
 export function checkMetadata(metadata: unknown): void {
-  const bytes = byteLength(JSON.stringify(metadata) ?? '');
+  const bytes = utf8Bytes(JSON.stringify(metadata) ?? '');
   if (bytes <= METADATA_MAX_BYTES) return;
   throw new Error(`KV PUT failed: 413 Metadata length of ${bytes} exceeds limit of ${METADATA_MAX_BYTES}.`);
 }

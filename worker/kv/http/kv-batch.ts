@@ -1,10 +1,11 @@
 // The HTTP endpoint for a batch of up to 100 key-value operations. By default there is one round trip for each shard
 // involved, each operation succeeds or fails by itself, and those on one key run in order. With `atomic`, they are
 // all-or-nothing writes.
+
 import * as z from 'zod';
 import { type BatchResult, resultsSchema } from '../../../core/api/kv.ts';
 import { parseEntityTagList } from '../../../core/http/caching/etag.ts';
-import { valueText } from '../../../core/value-text.ts';
+import { bytesOfBase64, valueText } from '../../../core/value-text.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { Problem, statusOf } from '../../api/problem.ts';
 import type { KvStore } from '../store/kv-store.ts';
@@ -117,8 +118,7 @@ function operationOf(op: z.infer<typeof batchSchema>['ops'][number]): KvOperatio
   if (op.op === 'delete') return { ...op, condition };
   const ttlMs = ttlMsOf(op);
   if (op.op !== 'put') return { ...op, condition, ttlMs };
-  const value =
-    op.value ?? Uint8Array.from(atob(op.valueBase64 ?? ''), (character) => character.charCodeAt(0));
+  const value = op.value ?? bytesOfBase64(op.valueBase64 ?? '');
   return { ...op, condition, ttlMs, value };
 }
 

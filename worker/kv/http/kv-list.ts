@@ -1,5 +1,6 @@
 // The HTTP endpoint that lists the keys of a key-value namespace in order, page by page, or with `watch=1` streams
 // their changes as server-sent events. A listing is not a snapshot: changes made meanwhile may or may not appear.
+
 import * as z from 'zod';
 import { type KeyList, listSchema } from '../../../core/api/kv.ts';
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
@@ -7,20 +8,16 @@ import { type Bookmark, decodeBookmark } from '../../../core/replication/client/
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sessionCheck } from '../../api/browser-session.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
-import { invalid } from '../../api/problem.ts';
+import { badHeader, invalid } from '../../api/problem.ts';
+import { integerUpTo } from '../../api/validate.ts';
 import type { KvStore } from '../store/kv-store.ts';
-import { badHeader, consistency, kvGroupQuery, listHeaders } from './kv-request.ts';
+import { consistency, kvGroupQuery, listHeaders } from './kv-request.ts';
 import { withStore } from './with-store.ts';
 
 const LIMIT_MAX = 1_000;
-const limitMessage = `must be an integer from 1 to ${LIMIT_MAX}`;
 
 export const pageParameters = {
-  limit: z
-    .string()
-    .regex(/^[1-9]\d{0,3}$/, limitMessage)
-    .transform(Number)
-    .refine((limit) => limit <= LIMIT_MAX, limitMessage)
+  limit: integerUpTo(LIMIT_MAX)
     .default(100)
     .meta({ description: `1–${LIMIT_MAX}; default 100.` }),
   cursor: z.string().optional().meta({ description: 'The cursor of the previous page.' }),
@@ -84,7 +81,7 @@ const LISTING_ONLY_PARAMETERS = ['limit', 'cursor', 'consistency'];
 
 /** Throws a problem if a shard cannot be reached. */
 export async function watchEntries(
-  { edge, request }: Pick<Call<unknown, unknown>, 'edge' | 'request'>,
+  { edge, request }: Pick<Call, 'edge' | 'request'>,
   store: KvStore,
   prefix: string,
 ): Promise<Response> {

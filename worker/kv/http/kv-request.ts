@@ -1,11 +1,12 @@
 // The schemas and parsers for the query parameters and headers that the key-value HTTP endpoints share: tags,
 // consistency, write conditions and idempotency keys.
+
 import * as z from 'zod';
 import { keyProblem } from '../../../core/entry-rules.ts';
 import { CONSISTENCY_LEVELS } from '../../../core/replication/client/read-level.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { type TagCondition, tagCondition } from '../../api/entity-tags.ts';
-import { invalid, Problem } from '../../api/problem.ts';
+import { badHeader, invalid, Problem } from '../../api/problem.ts';
 import { flag } from '../../api/validate.ts';
 import {
   GROUP,
@@ -17,10 +18,6 @@ import {
   TAGS_MESSAGE,
 } from '../store/kv-address.ts';
 import { atMostOneTtl, ttlQueryFields } from './kv-ttl.ts';
-
-export function badHeader(name: string, message: string): Problem {
-  return new Problem('bad-header', `${name}: ${message}`, { errors: [{ path: name, message }] });
-}
 
 export const kvKey = z.string().superRefine((key, context) => {
   const message = keyProblem(key);

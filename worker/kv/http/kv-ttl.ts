@@ -1,7 +1,9 @@
 // The schemas that the key-value HTTP endpoints share for an entry's TTL, which clients give as `ttl` in whole seconds
 // or as `ttlMs`.
+
 import * as z from 'zod';
 import { TTL_MAX_SECONDS } from '../../../core/entry-rules.ts';
+import { integerUpTo } from '../../api/validate.ts';
 import { TTL_MESSAGE } from '../store/kv-address.ts';
 
 const TTL_MAX_MS = 1_000 * TTL_MAX_SECONDS;
@@ -25,20 +27,13 @@ export const ttlUpdateFields = {
   ttlMs: milliseconds.nullable().optional().describe('The same in milliseconds.'),
 };
 
-function inQuery(max: number, message: string) {
-  return z
-    .string()
-    .regex(/^[1-9]\d{0,12}$/, message)
-    .transform(Number)
-    .refine((value) => value <= max, message)
-    .optional();
-}
-
 export const ttlQueryFields = {
-  ttl: inQuery(TTL_MAX_SECONDS, TTL_MESSAGE).meta({
+  ttl: integerUpTo(TTL_MAX_SECONDS, TTL_MESSAGE).optional().meta({
     description: 'TTL in seconds, an integer. Without it the key does not expire.',
   }),
-  ttlMs: inQuery(TTL_MAX_MS, TTL_MS_MESSAGE).meta({ description: 'The same in milliseconds.' }),
+  ttlMs: integerUpTo(TTL_MAX_MS, TTL_MS_MESSAGE)
+    .optional()
+    .meta({ description: 'The same in milliseconds.' }),
 };
 
 export interface TtlInput {

@@ -2,12 +2,13 @@
 // hot key, so that they do not conflict. There is one for each shard, in the region of its first replica. It is a
 // client of the shard like any edge and stores nothing, so safety never depends on there being only one, and the
 // primary runs no commands or scripts.
+
 import { RedisError } from '../../../core/redis/commands/reply.ts';
 import { newJobInputs } from '../../../core/redis/job-inputs.ts';
 import { keysOf } from '../../../core/redis/run.ts';
 import { TwoGenerationLru } from '../../../runtime/two-generation-lru.ts';
+import type { Caller } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
-import type { StoreCaller } from '../store/kv-store.ts';
 import { withValueMemory } from '../store/value-memory.ts';
 import type { CombinerReply, CombinerRequest } from './call-combiner.ts';
 import { Database } from './database.ts';
@@ -20,7 +21,7 @@ const KEYS_MAX = 1_000;
 const callers = new TwoGenerationLru<{ readonly isolateId: string; readonly changedAt: number }>(KEYS_MAX);
 
 export async function combine(
-  caller: StoreCaller,
+  caller: Caller,
   { namespace, key, isolateId, jobs }: CombinerRequest,
 ): Promise<CombinerReply> {
   const { edge } = caller;

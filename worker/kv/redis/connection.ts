@@ -16,8 +16,8 @@ import { checkTransactionBytes, requestBytes } from '../../../core/redis/limits.
 import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts';
 import { configOf, infoOf, REDIS_VERSION, unknownSubcommand } from '../../../core/redis/server-info.ts';
 import { roleFor, rolesOf } from '../../api/auth.ts';
+import type { Caller } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
-import type { StoreCaller } from '../store/kv-store.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOfText } from './binary-text.ts';
 import { forTransaction } from './execute-command.ts';
@@ -41,7 +41,7 @@ export class RedisConnection {
   #name = '';
   #index = 0;
   readonly #memory: ValueMemory;
-  readonly #caller: StoreCaller;
+  readonly #caller: Caller;
   #protocol: 2 | 3 = 2;
   #store: RedisStore | null = null;
   /** Null outside of a transaction. */
@@ -98,7 +98,7 @@ export class RedisConnection {
     },
   };
 
-  constructor(caller: StoreCaller, memory: ValueMemory) {
+  constructor(caller: Caller, memory: ValueMemory) {
     this.#memory = memory;
     this.#caller = caller;
   }

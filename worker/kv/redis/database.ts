@@ -1,5 +1,6 @@
 // Stores one Redis database in the key-value store, with optimistic concurrency: it loads keys into an in-memory
 // Keyspace for commands to run on, and commits the changes on condition that the keys are still as they were read.
+
 import type { Need } from '../../../core/redis/commands/command.ts';
 import {
   type Change,
@@ -12,8 +13,8 @@ import { type MaxmemoryPolicy, policyOf } from '../../../core/redis/databases.ts
 import { checkKeyCount, checkTransactionBytes } from '../../../core/redis/limits.ts';
 import type { Condition } from '../../../core/replication/state/commands.ts';
 import { conditionOf, isUnchanged } from '../../../core/transactions/unchanged.ts';
-import { snapshotOf } from '../../api/call-object.ts';
-import { KvStore, type StoreCaller } from '../store/kv-store.ts';
+import { type Caller, snapshotOf } from '../../api/call-object.ts';
+import { KvStore } from '../store/kv-store.ts';
 import type { KvEntry, Reading } from '../store/kv-value.ts';
 import type { Write } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
@@ -42,11 +43,11 @@ const LATE_MS = 10_000;
 const WRITE_STEPS = 500;
 
 export class Database {
-  readonly caller: StoreCaller;
+  readonly caller: Caller;
   readonly kv: KvStore;
   readonly memory: ValueMemory;
 
-  constructor(caller: StoreCaller, namespace: string, memory: ValueMemory) {
+  constructor(caller: Caller, namespace: string, memory: ValueMemory) {
     this.caller = caller;
     this.kv = new KvStore(caller, namespace);
     this.memory = memory;

@@ -1,6 +1,7 @@
 // Runs Redis commands on one database and chooses the path for each. The most common writes go straight to the shard,
 // reads run at once, and everything else is a read-modify-write job in the queue of its keys (key-queues.ts). Each
 // command and each transaction is atomic.
+
 import { isRead } from '../../../core/redis/command-table.ts';
 import { notAnInteger, RedisError, type Reply, wrongType } from '../../../core/redis/commands/reply.ts';
 import { databaseOf } from '../../../core/redis/databases.ts';
@@ -8,8 +9,9 @@ import { type JobInputs, newJobInputs } from '../../../core/redis/job-inputs.ts'
 import { checkKeyCount } from '../../../core/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/redis/run.ts';
 import { discard } from '../../../runtime/discard.ts';
+import type { Caller } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
-import type { KvStore, StoreCaller } from '../store/kv-store.ts';
+import type { KvStore } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
 import type { Declined, Done, Write, KeyOutcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
@@ -28,7 +30,7 @@ const ACROSS_SHARDS_MIN = 16;
 const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable', 'out-of-memory'];
 
 export class RedisStore {
-  readonly caller: StoreCaller;
+  readonly caller: Caller;
   /** What the client signed in to. `kv.namespace` is its selected database. */
   readonly namespace: string;
   readonly database: Database;
@@ -38,7 +40,7 @@ export class RedisStore {
 
   /** The caller releases `memory` when it has sent the replies. */
   constructor(
-    caller: StoreCaller,
+    caller: Caller,
     namespace: string,
     memory: ValueMemory,
     index = 0,

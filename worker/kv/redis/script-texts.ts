@@ -1,7 +1,9 @@
 // Finds the source of a namespace's Lua scripts by SHA-1, for Redis EVALSHA. The isolate caches the scripts that it has
 // seen. Those from SCRIPT LOAD are also stored in a shard, since the next REST request may reach another isolate.
+
 import { LruMap } from '../../../core/lru-map.ts';
-import { KvStore, type StoreCaller } from '../store/kv-store.ts';
+import type { Caller } from '../../api/call-object.ts';
+import { KvStore } from '../store/kv-store.ts';
 import { metaOf } from '../store/kv-value.ts';
 import { binaryOf, bytesOf } from './binary-text.ts';
 
@@ -12,11 +14,11 @@ const ENTRY_BYTES = 256;
 const remembered = new LruMap<string, string>(REMEMBERED_BYTES_MAX, (text) => ENTRY_BYTES + text.length);
 
 export class ScriptTexts {
-  readonly #caller: StoreCaller;
+  readonly #caller: Caller;
   readonly #kv: KvStore;
   readonly #prefix: string;
 
-  constructor(caller: StoreCaller, namespace: string) {
+  constructor(caller: Caller, namespace: string) {
     this.#caller = caller;
     this.#kv = new KvStore(caller, namespace, { own: 'scripts' });
     this.#prefix = `${namespace} `;

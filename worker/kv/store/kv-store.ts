@@ -13,8 +13,7 @@ import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { API_IDLE_MS, readStream } from '../../../runtime/read-stream.ts';
-import type { Background } from '../../../runtime/waiting.ts';
-import { shardMapOf } from '../../api/call-object.ts';
+import { type Caller, shardMapOf } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
 import type { Session } from '../../api/session.ts';
 import type { Edge } from '../../isolate/edge.ts';
@@ -48,11 +47,6 @@ const PAGE_ROUNDS_MAX = 8;
 /** How long a resumed watch waits for the map that its bookmark names. */
 const MAP_WAIT_MS = 1_500;
 
-export interface StoreCaller {
-  readonly edge: Edge;
-  readonly context: Background;
-}
-
 export interface StoreOptions {
   readonly group?: string | undefined;
   /** Entries that Roundel keeps for the namespace: in one shard, and out of reach of users, listings and exports. */
@@ -73,18 +67,14 @@ export interface Page {
 
 export class KvStore {
   readonly namespace: string;
-  readonly #caller: StoreCaller;
+  readonly #caller: Caller;
   readonly #shards: Edge['shards'];
   readonly #scope: string;
   readonly #session: Session | undefined;
   readonly #readOptions: ReadOptions;
 
   /** Throws 422 if the namespace is not valid. */
-  constructor(
-    caller: StoreCaller,
-    namespace: string,
-    { group, own, consistency, session }: StoreOptions = {},
-  ) {
+  constructor(caller: Caller, namespace: string, { group, own, consistency, session }: StoreOptions = {}) {
     this.namespace = kvNamespace(namespace);
     this.#caller = caller;
     this.#shards = caller.edge.shards;

@@ -111,7 +111,7 @@ function load(
 }
 
 /** Imports the batch into one namespace, and accepts only entries that Workers KV would. */
-export async function importEntries(call: Call<unknown, unknown>, namespace: string): Promise<void> {
+export async function importEntries(call: Call, namespace: string): Promise<void> {
   await loadEntries(call, await shardMapOf(call), (write) =>
     importProblem(write, namespace, call.edge.now()),
   );

@@ -1,7 +1,9 @@
 // Reads the keys by which backends register themselves, for a pool's service discovery.
+
 import type { KvDiscovery } from '../../../core/config/schema/discovery-schema.ts';
 import { REGISTRATION_BYTES_MAX, type Registration } from '../../../core/discovery/registrations.ts';
-import { KvStore, type StoreCaller } from './kv-store.ts';
+import type { Caller } from '../../api/call-object.ts';
+import { KvStore } from './kv-store.ts';
 import { valueAs } from './kv-value.ts';
 
 const PAGE_KEYS = 500;
@@ -9,7 +11,7 @@ const PAGE_KEYS = 500;
 const KEYS_MAX = 2_000;
 
 /** Rejects if a shard is unavailable, since a partial list would remove backends that work. */
-export async function readRegistrations(caller: StoreCaller, { namespace, prefix }: KvDiscovery) {
+export async function readRegistrations(caller: Caller, { namespace, prefix }: KvDiscovery) {
   const store = new KvStore(caller, namespace);
   const registrations: Registration[] = [];
   let after: string | null = null;
