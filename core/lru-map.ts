@@ -13,6 +13,10 @@ export class LruMap<Key, Value> {
     this.#weigh = weigh;
   }
 
+  get weight(): number {
+    return this.#weight;
+  }
+
   get(key: Key): Value | undefined {
     const value = this.#entries.get(key);
     if (value !== undefined) this.set(key, value);
@@ -25,7 +29,7 @@ export class LruMap<Key, Value> {
   }
 
   set(key: Key, value: Value): void {
-    this.#delete(key);
+    this.delete(key);
     this.#entries.set(key, value);
     this.#weight += this.#weigh(value);
     this.#evict();
@@ -37,19 +41,19 @@ export class LruMap<Key, Value> {
   }
 
   deleteWhere(matches: (value: Value, key: Key) => boolean): void {
-    for (const [key, value] of this.#entries) if (matches(value, key)) this.#delete(key);
+    for (const [key, value] of this.#entries) if (matches(value, key)) this.delete(key);
   }
 
   #evict(): void {
     // A new iterator first steps over all deleted slots, so none is made while the values fit.
     if (this.#weight <= this.#weightMax) return;
     for (const oldest of this.#entries.keys()) {
-      this.#delete(oldest);
+      this.delete(oldest);
       if (this.#weight <= this.#weightMax) return;
     }
   }
 
-  #delete(key: Key): void {
+  delete(key: Key): void {
     const value = this.#entries.get(key) as Value;
     if (this.#entries.delete(key)) this.#weight -= this.#weigh(value);
   }

@@ -77,16 +77,19 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#configuration.adoptFile(document, digest);
   }
 
-  current(): Promise<ConfigVersion> {
-    return this.#configuration.current();
+  async current(): Promise<ConfigVersion> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.current();
   }
 
-  version(version: number): Promise<ConfigVersion | null> {
-    return this.#configuration.version(version);
+  async version(version: number): Promise<ConfigVersion | null> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.find(version);
   }
 
-  versions(): Promise<VersionSummary[]> {
-    return this.#configuration.versions();
+  async versions(): Promise<VersionSummary[]> {
+    await this.#state.witnesses.ready();
+    return this.#state.versions.list();
   }
 
   shardMap(): Promise<ShardMap> {

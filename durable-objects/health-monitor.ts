@@ -3,6 +3,7 @@
 // probes at once when an edge suspects a backend. It runs on alarms: between probes the object may hibernate, and a
 // restart loses nothing. The monitor of a pool's first vantage also makes the lookups of its service discovery.
 
+import { healthMonitor } from '../core/config/named-objects.ts';
 import type { Discovery, KvDiscovery } from '../core/config/schema/discovery-schema.ts';
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
@@ -43,7 +44,7 @@ import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import { awaitMajority } from './health-monitor/vantage-majority.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
-import { directoryOf, type EnvWith, healthMonitorOf } from './shared/other-objects.ts';
+import { directoryOf, type EnvWith } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
 interface HealthMonitorEnv extends EnvWith<'DIRECTORY' | 'HEALTH_MONITOR'> {
@@ -171,7 +172,11 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
       awaitMajority([
         this.verify(pool, backend, failure),
         ...others.map((vantage) =>
-          healthMonitorOf(this.env.HEALTH_MONITOR, pool, vantage).verify(pool, backend, failure),
+          healthMonitor<HealthMonitorRpc>(this.env.HEALTH_MONITOR, pool, vantage).verify(
+            pool,
+            backend,
+            failure,
+          ),
         ),
       ]),
     );

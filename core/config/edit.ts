@@ -5,7 +5,7 @@ import { mergePatch } from './merge-patch.ts';
 import type { FieldError } from './schema/field-error.ts';
 import { formatPath } from './schema/field-error.ts';
 import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from './schema/json.ts';
-import type { BackendState, ConfigDocument } from './schema/schema.ts';
+import type { BackendDocument, BackendState, ConfigDocument, PoolDocument } from './schema/schema.ts';
 
 export type ConfigEdit =
   | { readonly type: 'replace'; readonly document: unknown }
@@ -35,9 +35,6 @@ export type EditedDocument =
   | { readonly type: 'edited'; readonly document: unknown }
   | { readonly type: 'not-found'; readonly what: string }
   | { readonly type: 'invalid'; readonly errors: readonly FieldError[] };
-
-type PoolDocument = NonNullable<ConfigDocument['pools']>[string];
-type BackendDocument = NonNullable<PoolDocument['backends']>[number];
 
 /**
  * Returns the document after the edit and leaves the given one unchanged. A backend keeps its position in the list; a

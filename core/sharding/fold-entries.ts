@@ -135,16 +135,7 @@ export class EntryFold {
     const { after, limit } = this.#query;
     if (after !== null && compareTexts(name, after) <= 0) return null;
     if (this.#last !== null && compareTexts(name, this.#last) > 0) return null;
-    const totals: Totals = {
-      name,
-      count: 0,
-      bytes: 0,
-      integers: 0,
-      sum: 0n,
-      min: null,
-      max: null,
-      reduced: [],
-    };
+    const totals = emptyTotals(name);
     this.#groups.set(name, totals);
     // Trim only at twice the limit, because trimming sorts.
     if (this.#groups.size <= 2 * limit) return totals;
@@ -184,4 +175,8 @@ export function groupNameOf(key: string, groupBy: Grouping | null): string {
     if (end < 0) return key;
   }
   return key.slice(0, end);
+}
+
+export function emptyTotals(name: string): Totals {
+  return { name, count: 0, bytes: 0, integers: 0, sum: 0n, min: null, max: null, reduced: [] };
 }

@@ -23,21 +23,6 @@ export class Configuration {
     this.#jobs = jobs;
   }
 
-  async current(): Promise<ConfigVersion> {
-    await this.#state.witnesses.ready();
-    return this.#state.versions.current();
-  }
-
-  async version(version: number): Promise<ConfigVersion | null> {
-    await this.#state.witnesses.ready();
-    return this.#state.versions.find(version);
-  }
-
-  async versions(): Promise<VersionSummary[]> {
-    await this.#state.witnesses.ready();
-    return this.#state.versions.list();
-  }
-
   async change(request: ChangeRequest): Promise<ChangeReply> {
     return this.#changeAndConfirm(request, { type: 'api' });
   }

@@ -2,7 +2,7 @@
 // stores, its transactions, and the link to its witnesses, two other objects that keep a copy of whatever could not be
 // rebuilt (core/directory). It also recovers from that copy if the Directory's storage was lost or rolled back.
 
-import { homeOf } from '../../core/config/named-objects.ts';
+import { healthMonitor, homeOf } from '../../core/config/named-objects.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
@@ -13,14 +13,7 @@ import { CATALOGUE } from '../../core/events/catalogue.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
-import {
-  bound,
-  type EnvWith,
-  healthMonitorOf,
-  recordEvents,
-  retire,
-  witnessOf,
-} from '../shared/other-objects.ts';
+import { bound, type EnvWith, recordEvents, retire, witnessOf } from '../shared/other-objects.ts';
 import type { ReminderEnv } from './backup-reminder.ts';
 import { ConfigAdopter } from './config-adopter.ts';
 import { CurrentConfig } from './current-config.ts';
@@ -116,7 +109,7 @@ export class DirectoryState {
     });
     this.healthStatuses = new HealthStatusStore(sql, meta);
     this.outbox = new MonitorOutbox(sql, (pool, vantage) =>
-      healthMonitorOf(bound(env, 'HEALTH_MONITOR'), pool, vantage),
+      healthMonitor(bound(env, 'HEALTH_MONITOR'), pool, vantage),
     );
     this.record = new RecordStore({
       meta,

@@ -12,14 +12,7 @@ import type { HealthStatus, HealthStatuses } from '../interfaces/directory.ts';
 import type { MetaStore } from './meta-store.ts';
 import { VantageStore } from './vantage-store.ts';
 
-type HealthStatusRow = {
-  pool: string;
-  backend: string;
-  state: string;
-  since: number;
-  epoch: number;
-  reason: string;
-};
+type HealthStatusRow = Pick<HealthStatus, keyof HealthStatus> & { pool: string; backend: string };
 
 /** How a report changed the health status of one backend. */
 export interface HealthStatusChange {
@@ -157,5 +150,5 @@ export class HealthStatusStore {
 }
 
 function statusOf({ state, since, epoch, reason }: HealthStatusRow): HealthStatus {
-  return { state: state as HealthState, since, epoch, reason };
+  return { state, since, epoch, reason };
 }

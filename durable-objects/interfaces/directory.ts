@@ -6,11 +6,12 @@ import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/api/shard-job.ts';
 import type { Retention, RetentionRequest } from '../../core/backup/retention.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
-import type { ConfigEdit } from '../../core/config/edit.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
 import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
 import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { ConfigChange } from '../../core/directory/plan-config-change.ts';
+import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import type { DiscoveredByPool } from '../../core/discovery/discovered-backends.ts';
 import type { Findings } from '../../core/discovery/lookup-state.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
@@ -38,10 +39,7 @@ export interface HealthStatus {
 }
 
 /** An edge's poll, with the versions that it already has. */
-export interface SnapshotRequest {
-  readonly version: number;
-  readonly healthEpoch: number;
-  readonly mapEpoch: number;
+export interface SnapshotRequest extends RunningNumbers {
   /**
    * Passive health checks: the backends that served the edge's requests successfully since its last poll, using the
    * configuration `version`. Absent if there are none.
@@ -81,12 +79,8 @@ export interface SnapshotReply {
   readonly isProvisional?: true;
 }
 
-export interface ChangeRequest {
-  readonly edit: ConfigEdit;
+export interface ChangeRequest extends ConfigChange {
   readonly by: string;
-  /** Versions that the caller accepts as the current one; null = any. */
-  readonly ifMatch: readonly number[] | null;
-  readonly dryRun: boolean;
 }
 
 /** Warnings about an accepted document; absent if there are none. */

@@ -15,14 +15,7 @@ CREATE TABLE IF NOT EXISTS purgeParts (
 ) WITHOUT ROWID;
 `;
 
-type IntentRow = {
-  purgeId: string;
-  digest: string;
-  by: string;
-  createdAt: number;
-  doneAt: number | null;
-  targets: string;
-};
+type IntentRow = Omit<Intent, 'targets'> & { targets: string };
 
 const COLUMNS = 'purgeId, digest, "by", createdAt, doneAt, targets';
 /** A value may have 2 MB, and a character takes at most three bytes. */

@@ -1,13 +1,12 @@
 // The stubs by which one Durable Object calls others: the Directory (configuration and shard map), its witnesses (its
 // backups), Telemetry, the health monitors, and the replicas of a retired shard. All objects have the same environment.
 
-import { healthMonitor, homeOf, singleObject } from '../../core/config/named-objects.ts';
+import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/schema/regions.ts';
 import { isNamespace, missingBindingsOf, type ObjectBinding } from '../../core/directory/missing-bindings.ts';
 import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import type { DirectoryRpc, ShardGroup } from '../interfaces/directory.ts';
-import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
 import type { ShardReplicaRpc } from '../interfaces/shard-replica.ts';
 import type { TelemetryRpc } from '../interfaces/telemetry.ts';
 import type { WitnessRpc } from '../interfaces/witness.ts';
@@ -56,14 +55,6 @@ export async function retire(
     }),
   );
   return results.every(({ status }) => status === 'fulfilled');
-}
-
-export function healthMonitorOf(
-  namespace: DurableObjectNamespace,
-  pool: string,
-  vantage: string,
-): HealthMonitorRpc {
-  return healthMonitor(namespace, pool, vantage);
 }
 
 /**

@@ -3,6 +3,7 @@
 // cost twice as much.
 //
 // So the rows always have consecutive ops, and those up to the head's `beforeOp` are not part of the log.
+import { concat } from '../../core/concat.ts';
 import type { LogEntry } from '../../core/replication/state/log-entry.ts';
 import { entryBytes } from '../../core/replication/state/sizes.ts';
 import type { LogEntryHeader } from '../../core/replication/state/store.ts';
@@ -179,7 +180,8 @@ export class LogTable {
     const rest = this.#sql
       .exec<{ items: ArrayBuffer }>('SELECT items FROM logParts WHERE op = ? ORDER BY part', op)
       .toArray();
-    return { op, view, t, items: decodeItems(joined([items, ...rest.map((part) => part.items)])) };
+    const pieces = [{ items }, ...rest].map((part) => new Uint8Array(part.items));
+    return { op, view, t, items: decodeItems(concat(pieces)) };
   }
 
   #lastTotal(): number {
@@ -203,13 +205,3 @@ const INSERT_NEW_ROW =
   'INSERT INTO log (op, view, t, bytes, total, parts, hashes, items) VALUES (?, ?, ?, ?, ?, ?, ?, ?)';
 const OVERWRITE_FIRST_ROW = `UPDATE log SET op = ?, view = ?, t = ?, bytes = ?, total = ?, parts = ?, hashes = ?, items = ?
   WHERE op = (SELECT min(op) FROM log)`;
-
-function joined(parts: readonly ArrayBuffer[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.byteLength, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(new Uint8Array(part), at);
-    at += part.byteLength;
-  }
-  return bytes;
-}

@@ -1,6 +1,7 @@
 // A replica's in-memory cache of recently read rows by key, so that a popular key is looked up without SQL. Its size in
 // bytes is limited, and the key that was loaded first is evicted first (FIFO). Code that writes a key must call
 // `invalidate`.
+import { LruMap } from '../../core/lru-map.ts';
 import { tagsBytes } from '../../core/replication/state/sizes.ts';
 import type { Row } from '../../core/replication/state/store.ts';
 
@@ -13,21 +14,21 @@ interface Remembered {
 }
 
 export class RowMemory {
-  readonly #keys = new Map<string, Remembered>();
+  readonly #keys: LruMap<string, Remembered>;
   #bytesMax: number;
-  #bytes = 0;
 
   constructor(bytesMax: number) {
+    this.#keys = new LruMap(bytesMax, ({ bytes }) => bytes);
     this.#bytesMax = bytesMax;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#keys.weight;
   }
 
   /** Undefined if the key is not remembered. An empty list means that it has no rows. */
   get(key: string): readonly Row[] | undefined {
-    return this.#keys.get(key)?.rows;
+    return this.#keys.peek(key)?.rows;
   }
 
   /** All rows of the key, with bodies that are in memory already. O(rows). */
@@ -37,28 +38,15 @@ export class RowMemory {
       (sum, row) => sum + row.bytes + tagsBytes(row.tags) + OVERHEAD_BYTES,
       OVERHEAD_BYTES + 2 * key.length,
     );
-    if (bytes > this.#bytesMax / 16) return;
-    this.#keys.set(key, { rows, bytes });
-    this.#bytes += bytes;
-    this.#shrink();
+    if (bytes <= this.#bytesMax / 16) this.#keys.set(key, { rows, bytes });
   }
 
   resize(bytesMax: number): void {
     this.#bytesMax = bytesMax;
-    this.#shrink();
-  }
-
-  #shrink(): void {
-    for (const oldest of this.#keys.keys()) {
-      if (this.#bytes <= this.#bytesMax) break;
-      this.invalidate(oldest);
-    }
+    this.#keys.resize(bytesMax);
   }
 
   invalidate(key: string): void {
-    const known = this.#keys.get(key);
-    if (known === undefined) return;
     this.#keys.delete(key);
-    this.#bytes -= known.bytes;
   }
 }

@@ -71,15 +71,7 @@ export class RowTable {
   }
 
   expired(t: number, limit: number): RowHead[] {
-    return this.#sql
-      .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows
-         WHERE expireAt <= ? AND id < 0 ORDER BY expireAt LIMIT ?`,
-        t,
-        limit,
-      )
-      .toArray()
-      .map(headOf);
+    return this.#headsWhere('expireAt <= ? AND id < 0 ORDER BY expireAt LIMIT ?', t, limit);
   }
 
   expiredAfter({ expireAt, key }: ExpiryCursor, t: number, limit: number): ExpiryCursor[] {
@@ -117,28 +109,20 @@ export class RowTable {
 
   /** HTTP rows in the order of their keys, which all come before those of key-value rows. */
   httpRowsAfter(after: RowAddress | null, limit: number): RowHead[] {
-    return this.#sql
-      .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows
-         WHERE (key, variant) > (?, ?) AND key < 'k' ORDER BY key, variant LIMIT ?`,
-        after?.key ?? '',
-        after?.variant ?? '',
-        limit,
-      )
-      .toArray()
-      .map(headOf);
+    return this.#headsWhere(
+      "(key, variant) > (?, ?) AND key < 'k' ORDER BY key, variant LIMIT ?",
+      after?.key ?? '',
+      after?.variant ?? '',
+      limit,
+    );
   }
 
   /** The next to expire comes first. */
   evictableKvEntries(limit: number): RowHead[] {
-    return this.#sql
-      .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows
-         WHERE expireAt IS NOT NULL AND id < 0 AND NOT ${IS_HELD} ORDER BY expireAt LIMIT ?`,
-        limit,
-      )
-      .toArray()
-      .map(headOf);
+    return this.#headsWhere(
+      `expireAt IS NOT NULL AND id < 0 AND NOT ${IS_HELD} ORDER BY expireAt LIMIT ?`,
+      limit,
+    );
   }
 
   /** See `ReplicaStore`. */
@@ -160,19 +144,14 @@ export class RowTable {
 
   after(cursor: string | null, limit: number): { rows: RowHead[]; cursor: string | null } {
     const [key, variant] = cursor === null ? ['', ''] : (JSON.parse(cursor) as [string, string]);
-    const found = this.#sql
-      .exec<HeadColumns>(
-        `SELECT ${HEAD_COLUMNS} FROM rows WHERE (key, variant) > (?, ?) ORDER BY key, variant LIMIT ?`,
-        key,
-        variant,
-        limit,
-      )
-      .toArray();
-    const last = found.at(-1);
-    return {
-      rows: found.map(headOf),
-      cursor: last === undefined ? cursor : JSON.stringify([last.key, last.variant]),
-    };
+    const rows = this.#headsWhere(
+      '(key, variant) > (?, ?) ORDER BY key, variant LIMIT ?',
+      key,
+      variant,
+      limit,
+    );
+    const last = rows.at(-1);
+    return { rows, cursor: last === undefined ? cursor : JSON.stringify([last.key, last.variant]) };
   }
 
   put({ value, ...head }: Row): void {
@@ -240,10 +219,15 @@ export class RowTable {
   #headsOf(key: string): readonly RowHead[] {
     const known = this.#recent.peek(key);
     if (known !== undefined) return known.heads;
-    const found = this.#sql
-      .exec<HeadColumns>(`SELECT ${HEAD_COLUMNS} FROM rows WHERE key = ?`, key)
-      .toArray();
-    return this.#remember(key, found.map(headOf), null);
+    return this.#remember(key, this.#headsWhere('key = ?', key), null);
+  }
+
+  #headsWhere(clauses: string, ...bindings: unknown[]): RowHead[] {
+    const query = `SELECT ${HEAD_COLUMNS} FROM rows WHERE ${clauses}`;
+    return this.#sql
+      .exec<HeadColumns>(query, ...bindings)
+      .toArray()
+      .map(headOf);
   }
 
   #remember(key: string, heads: RowHead[], table: RowTableName | null): readonly RowHead[] {

@@ -2,6 +2,7 @@
 // core/transactions, as generators; this file makes the calls that they request, using one shard map per routing
 // attempt. Their commands are not batched with those of other requests: one that waits for an intent (a prepared write
 // that locks its key) would hold back the replies that resolve that intent.
+
 import type { Random } from '../../core/random.ts';
 import type { SeenEntries, SeenEntry } from '../../core/replication/reads/read-entries.ts';
 import { chunksOf } from '../../core/replication/state/body-chunks.ts';
@@ -29,17 +30,12 @@ import type {
 import { TRY_MS } from '../../runtime/retry-loop.ts';
 import { type Background, sleep } from '../../runtime/waiting.ts';
 import { groupOfKey } from './group-of-key.ts';
-import type { Router } from './router.ts';
-import type { ShardCaller } from './shard-call.ts';
+import type { ClientDependencies } from './send-command.ts';
 import { type Chunk, orChunksMissing, sendStaged, stage, writeDeadlineMs } from './staging.ts';
 
-export interface TransactionDependencies extends Background {
-  readonly caller: ShardCaller;
-  readonly router: Router;
+export interface TransactionDependencies extends Background, ClientDependencies {
   readonly random: Random;
   readonly waveKeysMax?: number | undefined;
-  now(): number;
-  newRequestId(): string;
 }
 
 export interface StagedWrite {

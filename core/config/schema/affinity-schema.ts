@@ -1,8 +1,10 @@
 // The schema of session affinity (sticky sessions).
+
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import { type FieldError, formatPath } from './field-error.ts';
 import { cookieNameProblem } from './field-rules.ts';
+import { integer } from './ranges.ts';
 
 export const affinitySchema = z.strictObject({
   type: z
@@ -18,10 +20,7 @@ export const affinitySchema = z.strictObject({
     cookieNameProblem,
     'Name of the cookie. Pools that share a host need different names.',
   ).default('roundel-affinity'),
-  ttlSeconds: z
-    .int()
-    .min(1)
-    .max(31_536_000)
+  ttlSeconds: integer(1, 31_536_000)
     .default(3_600)
     .describe('`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it.'),
   sameSite: z

@@ -1,10 +1,12 @@
 // The schema of timeouts, retries, hedges, the queue and the circuit breaker. Rules between these fields are in
 // attempts-rules.ts.
+
 import * as z from 'zod';
 import { IDLE_MS_DEFAULT } from '../../idle-limit.ts';
+import { decimal, integer } from './ranges.ts';
 
 export const TIMEOUT_MS_MAX = 3_600_000;
-const milliseconds = z.int().min(1).max(TIMEOUT_MS_MAX);
+const milliseconds = integer(1, TIMEOUT_MS_MAX);
 
 export const TIMEOUTS_DEFAULT = {
   totalMs: 60_000,
@@ -31,10 +33,7 @@ export const timeoutsSchema = z.strictObject({
   firstByteMs: milliseconds
     .default(TIMEOUTS_DEFAULT.firstByteMs)
     .describe('The same as `attemptMs`. If both are set, the shorter one applies.'),
-  idleMs: z
-    .int()
-    .min(0)
-    .max(3_600_000)
+  idleMs: integer(0, 3_600_000)
     .default(TIMEOUTS_DEFAULT.idleMs)
     .describe(
       'Idle timeout in milliseconds between two chunks of a request or response body. A whole body may ' +
@@ -47,14 +46,11 @@ export const timeoutsSchema = z.strictObject({
 export const RETRY_ON = ['connect-failure', 'gateway-error', 'timeout'] as const;
 export const BACKOFF_DEFAULT = { backoffMs: 25, backoffMaxMs: 250 } as const;
 
-const pauseMs = z.int().min(0).max(60_000);
+const pauseMs = integer(0, 60_000);
 
 export const retrySchema = z
   .strictObject({
-    attemptsMax: z
-      .int()
-      .min(1)
-      .max(10)
+    attemptsMax: integer(1, 10)
       .default(2)
       .describe('Maximum attempts per request, including the first one and hedges. 1 = no retries.'),
     on: z
@@ -65,14 +61,11 @@ export const retrySchema = z
         'Which failures are retried. `connect-failure`: the connection failed, the backend did not speak HTTP, or it closed the connection before the first byte of a short body. `gateway-error`: status 502, 503 or 504. `timeout`: no response headers within the limits of `timeouts`, or no first byte of a short body within `idleMs`.',
       ),
     statuses: z
-      .array(z.int().min(400).max(599))
+      .array(integer(400, 599))
       .max(32)
       .default([])
       .describe('Additional statuses to retry, regardless of `on`.'),
-    bodyBytesMax: z
-      .int()
-      .min(0)
-      .max(1_048_576)
+    bodyBytesMax: integer(0, 1_048_576)
       .default(65_536)
       .describe(
         'Request bodies up to this many bytes are buffered before the first attempt, so that they can be ' +
@@ -85,10 +78,7 @@ export const retrySchema = z
           'each further retry. The actual delay is random between 0 and that maximum (full jitter).',
       ),
     backoffMaxMs: pauseMs.default(BACKOFF_DEFAULT.backoffMaxMs).describe('Maximum backoff in milliseconds.'),
-    retryAfterMaxMs: z
-      .int()
-      .min(0)
-      .max(3_600_000)
+    retryAfterMaxMs: integer(0, 3_600_000)
       .default(10_000)
       .describe(
         'Maximum `Retry-After` to wait for, in milliseconds. If a backend asks for more, the request is not retried.',
@@ -102,22 +92,13 @@ export const retrySchema = z
 
 export const retryBudgetSchema = z
   .strictObject({
-    ratio: z
-      .number()
-      .min(0)
-      .max(1)
+    ratio: decimal(0, 1)
       .default(0.2)
       .describe('Maximum retries and hedges in the window, as a fraction of its requests.'),
-    min: z
-      .int()
-      .min(0)
-      .max(1_000_000)
+    min: integer(0, 1_000_000)
       .default(3)
       .describe('Retries and hedges allowed in every window, regardless of `ratio`.'),
-    windowMs: z
-      .int()
-      .min(100)
-      .max(3_600_000)
+    windowMs: integer(100, 3_600_000)
       .default(10_000)
       .describe('Length of the sliding window in milliseconds.'),
   })
@@ -128,18 +109,12 @@ export const HEDGES_MAX = 4;
 export const hedgeSchema = z
   .strictObject({
     enabled: z.boolean().default(false).describe('Enables request hedging.'),
-    afterMs: z
-      .int()
-      .min(0)
-      .max(60_000)
+    afterMs: integer(0, 60_000)
       .default(0)
       .describe(
         'Send a hedge after this many milliseconds without response headers. 0 = after the p95 latency of the median backend.',
       ),
-    max: z
-      .int()
-      .min(1)
-      .max(HEDGES_MAX)
+    max: integer(1, HEDGES_MAX)
       .default(1)
       .describe('Maximum hedges per request. They also count towards `retry.attemptsMax` and `retryBudget`.'),
   })
@@ -150,11 +125,8 @@ export const hedgeSchema = z
 
 export const queueSchema = z
   .strictObject({
-    max: z.int().min(0).max(1_000).default(0).describe('Maximum queued requests per isolate. 0 = no queue.'),
-    timeoutMs: z
-      .int()
-      .min(1)
-      .max(60_000)
+    max: integer(0, 1_000).default(0).describe('Maximum queued requests per isolate. 0 = no queue.'),
+    timeoutMs: integer(1, 60_000)
       .default(1_000)
       .describe('Queue timeout in milliseconds. After it, the client gets 503 `overloaded`.'),
   })
@@ -163,34 +135,19 @@ export const queueSchema = z
 export const circuitBreakerSchema = z
   .strictObject({
     enabled: z.boolean().default(false).describe('Enables the circuit breaker.'),
-    failureRatio: z
-      .number()
-      .min(0.01)
-      .max(1)
+    failureRatio: decimal(0.01, 1)
       .default(0.5)
       .describe('The circuit opens if at least this fraction of the requests in the window fails.'),
-    minRequests: z
-      .int()
-      .min(1)
-      .max(1_000_000)
+    minRequests: integer(1, 1_000_000)
       .default(20)
       .describe('The circuit stays closed while the window has fewer requests than this.'),
-    windowMs: z
-      .int()
-      .min(100)
-      .max(3_600_000)
+    windowMs: integer(100, 3_600_000)
       .default(10_000)
       .describe('Length of the sliding window in milliseconds.'),
-    openMs: z
-      .int()
-      .min(1)
-      .max(3_600_000)
+    openMs: integer(1, 3_600_000)
       .default(5_000)
       .describe('Milliseconds for which the circuit stays open, and the backend gets no requests.'),
-    halfOpenMax: z
-      .int()
-      .min(1)
-      .max(1_000)
+    halfOpenMax: integer(1, 1_000)
       .default(3)
       .describe(
         'Trial requests in the half-open state, after `openMs`. If all ' +

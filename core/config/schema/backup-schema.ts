@@ -1,18 +1,14 @@
 // The schema of the configuration's `backup` section: how often scheduled backups run, and how many are kept.
+
 import * as z from 'zod';
+import { decimal, integer } from './ranges.ts';
 
 export const backupSchema = z
   .strictObject({
-    everyHours: z
-      .number()
-      .min(0.001)
-      .max(8_760)
+    everyHours: decimal(0.001, 8_760)
       .default(24)
       .meta({ description: 'Hours from the start of one backup to the start of the next.' }),
-    keep: z
-      .int()
-      .min(1)
-      .max(1_000)
+    keep: integer(1, 1_000)
       .default(7)
       .meta({ description: 'Number of backups to keep. Older ones are deleted once a new one is complete.' }),
   })

@@ -1,12 +1,14 @@
 // The schema of a route's cache settings. core/cache/policy.ts defines how the fields work together.
+
 import * as z from 'zod';
 import { isToken } from '../../http/field-syntax.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { integer } from './ranges.ts';
 import { addresses } from './site-rules-schema.ts';
 
 const parameter = z.string().min(1).max(128);
-const seconds = z.int().min(0).max(31_536_000);
+const seconds = integer(0, 31_536_000);
 
 export const OBJECT_BYTES_DEFAULT = 2_097_152;
 

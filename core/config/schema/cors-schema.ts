@@ -1,8 +1,10 @@
 // The schema of CORS: which other origins' scripts may read the responses of a route.
+
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn } from './json.ts';
+import { integer } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 
 const ORIGIN =
@@ -44,10 +46,7 @@ export const corsSchema = z
       .describe(
         'Allow requests with credentials (cookies or HTTP authentication). Not allowed with the origins `*` and `null`.',
       ),
-    maxAgeSeconds: z
-      .int()
-      .min(0)
-      .max(86_400)
+    maxAgeSeconds: integer(0, 86_400)
       .default(600)
       .describe('How long browsers may cache a preflight response.'),
   })

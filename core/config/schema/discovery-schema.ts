@@ -1,4 +1,5 @@
 // The schema of service discovery: where a pool finds backends that are not in the configuration.
+
 import * as z from 'zod';
 import { keyBytesProblem } from '../../entry-rules.ts';
 import { parseIp } from '../../http/ip.ts';
@@ -6,6 +7,7 @@ import { NAMESPACE, NAMESPACE_MESSAGE } from '../../sharding/entry-key.ts';
 import { checkedString } from './checked-string.ts';
 import { originProblem } from './cors-schema.ts';
 import { parseHostAndPort, parseOriginUrl } from './origin-url.ts';
+import { integer } from './ranges.ts';
 
 const isAddress = (host: string): boolean => host.startsWith('[') || parseIp(host) !== null;
 
@@ -43,10 +45,7 @@ const resolvers = z
     "Tried in order: `ADDRESS:PORT`, queried over TCP, or a DNS-over-HTTPS URL. Default: the system's; on Cloudflare, its public resolver.",
   );
 
-const intervalMs = z
-  .int()
-  .min(1_000)
-  .max(300_000)
+const intervalMs = integer(1_000, 300_000)
   .default(10_000)
   .describe('Milliseconds between lookups. The TTLs of DNS records are ignored.');
 
@@ -55,7 +54,7 @@ export const discoverySchema = z
     z.strictObject({
       type: z.literal('dns').describe('Each A record is a backend, or each AAAA record if there are none.'),
       name,
-      port: z.int().min(1).max(65_535).describe('Port of the backends, which are reached by HTTP.'),
+      port: integer(1, 65_535).describe('Port of the backends, which are reached by HTTP.'),
       resolvers,
       intervalMs,
     }),

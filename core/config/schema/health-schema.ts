@@ -1,8 +1,10 @@
 // The schema of active health checks: one check that every backend must pass, and optional further ones. Rules between
 // these fields are in health-rules.ts.
+
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { decimal, integer } from './ranges.ts';
 import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
@@ -14,11 +16,7 @@ const path = orSecret(checkedString(rules.requestPathProblem, 'Request path.')).
   `Request path, relative to the backend's base path. It may have a query, and ${MAY_BE_SECRET}.`,
 );
 const method = z.enum(PROBE_METHODS).describe('Request method.');
-const timeoutMs = z
-  .int()
-  .min(1)
-  .max(3_600_000)
-  .describe('Timeout of the check in milliseconds, including the body.');
+const timeoutMs = integer(1, 3_600_000).describe('Timeout of the check in milliseconds, including the body.');
 const headerName = checkedString(rules.probeHeaderNameProblem, 'Header name.');
 const headerValue = checkedString(rules.headerValueProblem, 'Header value.');
 const headers = z
@@ -64,20 +62,14 @@ export const monitorSchema = z
 
 export const healthSchema = z.strictObject({
   path,
-  port: z
-    .int()
-    .min(1)
-    .max(65_535)
+  port: integer(1, 65_535)
     .optional()
     .describe(
       "Port of all checks, with the scheme, host and base path of the backend's URL. Default: the port of that URL.",
     ),
   method: method.default('GET'),
   headers: headers.default({}),
-  intervalMs: z
-    .int()
-    .min(50)
-    .max(3_600_000)
+  intervalMs: integer(50, 3_600_000)
     .default(INTERVAL_MS_DEFAULT)
     .describe('Interval between health checks in milliseconds.'),
   timeoutMs: timeoutMs
@@ -85,16 +77,10 @@ export const healthSchema = z.strictObject({
     .describe(
       'Timeout of one check in milliseconds, including the body. At most `intervalMs`; more than 60,000 counts as 60,000.',
     ),
-  rise: z
-    .int()
-    .min(1)
-    .max(100)
+  rise: integer(1, 100)
     .default(2)
     .describe('Healthy threshold: consecutive passed checks that mark a backend healthy.'),
-  fall: z
-    .int()
-    .min(1)
-    .max(100)
+  fall: integer(1, 100)
     .default(3)
     .describe('Unhealthy threshold: consecutive failed checks that mark a backend unhealthy.'),
   expect: expectation.prefault({}),
@@ -104,10 +90,7 @@ export const healthSchema = z.strictObject({
     .max(8)
     .default([])
     .describe('Additional checks. A backend passes only if `health` itself and all of these pass.'),
-  fastIntervalMs: z
-    .int()
-    .min(50)
-    .max(3_600_000)
+  fastIntervalMs: integer(50, 3_600_000)
     .optional()
     .describe(
       "Interval in milliseconds while a backend's health may be changing, or after a " +
@@ -121,10 +104,7 @@ export const healthSchema = z.strictObject({
       'Vantage points: regions to run health checks from. Each has one vote, and the ' +
         `majority decides. Default: one monitor in no particular region. ${REGION_HOSTING_NOTE}`,
     ),
-  jitterRatio: z
-    .number()
-    .min(0)
-    .max(0.5)
+  jitterRatio: decimal(0, 0.5)
     .default(0.1)
     .describe('Jitter: checks run early by a random part of the interval, up to this fraction.'),
   skipWhenTrafficProves: z

@@ -1,11 +1,13 @@
 // The schema of traffic mirroring: copies of a route's requests that go to another pool.
+
 import * as z from 'zod';
 import { poolName } from './names.ts';
+import { decimal } from './ranges.ts';
 
 export const mirrorSchema = z
   .strictObject({
     pool: poolName.describe('Pool that receives the mirrored requests.'),
-    ratio: z.number().min(0).max(1).default(1).describe('Fraction of requests to mirror, sampled at random.'),
+    ratio: decimal(0, 1).default(1).describe('Fraction of requests to mirror, sampled at random.'),
     unsafeMethods: z
       .boolean()
       .default(false)

@@ -1,12 +1,14 @@
 // The schema of outlier detection (passive health checks): when an edge ejects a backend because client requests to it
 // fail.
+
 import * as z from 'zod';
 import { getOwn } from './json.ts';
+import { decimal, integer } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 
 const EJECTION_MS_MAX = 86_400_000;
 const MAX_EJECTION_MS_DEFAULT = 300_000;
-const inARow = z.int().min(0).max(1_000_000);
+const inARow = integer(0, 1_000_000);
 
 export const outlierSchema = z.strictObject({
   consecutiveGatewayErrors: inARow
@@ -19,51 +21,28 @@ export const outlierSchema = z.strictObject({
     .describe(
       'Eject a backend after this many consecutive connection failures or invalid HTTP responses. 0 = off.',
     ),
-  failureRatio: z
-    .number()
-    .min(0)
-    .max(1)
+  failureRatio: decimal(0, 1)
     .default(0.85)
     .describe('Eject a backend if at least this fraction of its requests in an interval fails. 0 = off.'),
-  deviation: z
-    .number()
-    .min(0)
-    .max(10)
+  deviation: decimal(0, 10)
     .default(1.9)
     .describe(
       'Eject a backend whose success rate is this many standard deviations below the average of the pool. Needs 5 backends with `minRequests`. 0 = backends are never compared with their peers.',
     ),
-  minRequests: z
-    .int()
-    .min(1)
-    .max(1_000_000)
+  minRequests: integer(1, 1_000_000)
     .default(100)
     .describe('Minimum requests to a backend in an interval for `failureRatio` and `deviation` to apply.'),
-  intervalMs: z
-    .int()
-    .min(50)
-    .max(3_600_000)
-    .default(10_000)
-    .describe('Length of an interval in milliseconds.'),
-  baseEjectionMs: z
-    .int()
-    .min(1)
-    .max(EJECTION_MS_MAX)
+  intervalMs: integer(50, 3_600_000).default(10_000).describe('Length of an interval in milliseconds.'),
+  baseEjectionMs: integer(1, EJECTION_MS_MAX)
     .default(30_000)
     .describe(
       'Base ejection time in milliseconds. The second ejection lasts twice as ' +
         'long, the third three times, and so on, with up to 10 % jitter.',
     ),
-  maxEjectionMs: z
-    .int()
-    .min(1)
-    .max(EJECTION_MS_MAX)
+  maxEjectionMs: integer(1, EJECTION_MS_MAX)
     .default(MAX_EJECTION_MS_DEFAULT)
     .describe('Maximum ejection time in milliseconds.'),
-  maxEjectedRatio: z
-    .number()
-    .min(0)
-    .max(1)
+  maxEjectedRatio: decimal(0, 1)
     .default(0.1)
     .describe(
       'Maximum fraction of the pool that may be ejected at the same time. One backend always ' +

@@ -1,13 +1,15 @@
 // The schema of a pool's `refusals`: the responses by which a backend sheds load (rejects a request without processing
 // it), and how the edge then tries other backends.
+
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { integer } from './ranges.ts';
 
 export const refusalsSchema = z
   .strictObject({
     statuses: z
-      .array(z.int().min(400).max(599))
+      .array(integer(400, 599))
       .max(32)
       .default([])
       .describe(
@@ -19,16 +21,10 @@ export const refusalsSchema = z
       .describe(
         'Only responses with this header count as load shedding. Needed if the application also returns these statuses.',
       ),
-    othersMax: z
-      .int()
-      .min(0)
-      .max(10)
+    othersMax: integer(0, 10)
       .default(3)
       .describe('Maximum number of other backends to try immediately after a backend sheds a request.'),
-    pausesMax: z
-      .int()
-      .min(0)
-      .max(5)
+    pausesMax: integer(0, 5)
       .default(3)
       .describe(
         'Maximum number of backoffs if those shed it too. After each, the pool is ' +

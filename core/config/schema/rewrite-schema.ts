@@ -1,8 +1,10 @@
 // The schema and validation of a route's `rewrite`, which serves a request from another path.
+
 import * as z from 'zod';
 import { rewritePathProblem, wildcardsNeeded } from '../../site-rules/rewrite.ts';
 import { checkedString } from './checked-string.ts';
 import { getOwn, isJsonObject } from './json.ts';
+import { integer } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 
 export const rewriteSchema = z
@@ -18,7 +20,7 @@ export const rewriteSchema = z
       .max(4)
       .describe('New paths, tried in order. Several need `onStatus`.'),
     onStatus: z
-      .array(z.int().min(400).max(599))
+      .array(integer(400, 599))
       .min(1)
       .max(200)
       .optional()

@@ -1,5 +1,6 @@
 // The schema of a route: which requests it matches, which pool they go to, and how the edge changes requests and
 // responses.
+
 import * as z from 'zod';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
 import { cacheSchema } from './cache-schema.ts';
@@ -11,6 +12,7 @@ import { headerValueForms } from './header-value-schema.ts';
 import { matchSchema } from './match-schema.ts';
 import { mirrorSchema } from './mirror-schema.ts';
 import { poolName } from './names.ts';
+import { decimal } from './ranges.ts';
 import { rewriteSchema } from './rewrite-schema.ts';
 import { MAY_BE_SECRET, secretSchema } from './secret-schema.ts';
 import {
@@ -150,10 +152,7 @@ export const routeSchema = z.strictObject({
   cache: cacheSchema.prefault({}),
   explain: z
     .strictObject({
-      sampleRatio: z
-        .number()
-        .min(0)
-        .max(1)
+      sampleRatio: decimal(0, 1)
         .default(0)
         .describe(
           'Fraction of requests whose decisions are recorded for `GET explain`, at most ten per second and isolate. 0 = none.',

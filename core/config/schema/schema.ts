@@ -20,6 +20,7 @@ import { healthSchema } from './health-schema.ts';
 import { backendId, poolName, regionName } from './names.ts';
 import { originUrlProblem } from './origin-url.ts';
 import { outlierSchema } from './outlier-schema.ts';
+import { decimal, integer } from './ranges.ts';
 import { redisSchema } from './redis-schema.ts';
 import { refusalsSchema } from './refusals-schema.ts';
 import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
@@ -46,10 +47,7 @@ export const backendSchema = z.strictObject({
       'Name of a service binding or Workers VPC service of the Worker. Requests and health checks go ' +
         'through it, never over the network; `url` only gives their scheme, host and base path.',
     ),
-  weight: z
-    .number()
-    .min(0)
-    .max(1000)
+  weight: decimal(0, 1000)
     .default(1)
     .describe(
       'Share of the traffic relative to the other backends. 0 = no traffic. `round-robin` (the default), `random` and `first-available` ignore other weights.',
@@ -81,10 +79,7 @@ export const backendSchema = z.strictObject({
       'Location of the backend, for `preferRegion`: a region such as `weur`, a continent ' +
         "such as `EU`, or a custom name that matches the edge's `ROUNDEL_REGION`.",
     ),
-  maxInFlight: z
-    .int()
-    .min(0)
-    .max(1_000_000)
+  maxInFlight: integer(0, 1_000_000)
     .default(0)
     .describe(
       'Concurrency limit: maximum requests in flight to the backend, per ' +
@@ -102,10 +97,7 @@ export const poolSchema = z.strictObject({
   backends: z.array(backendSchema).max(5_000).default([]),
   discovery: discoverySchema.optional(),
   strategy: strategySchema.prefault({}),
-  overprovisioning: z
-    .number()
-    .min(1)
-    .max(10)
+  overprovisioning: decimal(1, 10)
     .default(1.4)
     .describe(
       'A tier keeps all traffic while its healthy share (by weight) times this number is at least 1. Below that, the next tiers take the rest. 1.4 = from about 71 % healthy.',
@@ -155,10 +147,7 @@ export const poolSchema = z.strictObject({
     ),
   panic: z
     .strictObject({
-      threshold: z
-        .number()
-        .min(0)
-        .max(1)
+      threshold: decimal(0, 1)
         .default(0.5)
         .describe(
           'Panic threshold: if the healthy fraction of the backends is below this, ' +
@@ -168,7 +157,7 @@ export const poolSchema = z.strictObject({
     .prefault({}),
 });
 
-const shardCount = z.int().min(1).max(256);
+const shardCount = integer(1, 256);
 const shardReplicas = z.literal([1, 3, 5]);
 
 export const cacheShardsSchema = z.strictObject({
@@ -186,10 +175,7 @@ export const cacheShardsSchema = z.strictObject({
       'Region of the first replica, best near the origin. Default: the first of `shards.regions`. Further replicas are ' +
         'in the other regions of that list.',
     ),
-  warmSeconds: z
-    .int()
-    .min(0)
-    .max(86_400)
+  warmSeconds: integer(0, 86_400)
     .optional()
     .describe(
       'Warm-up time: when the cache shards change, traffic moves to the new, empty ' +
@@ -230,19 +216,13 @@ export const shardsSchema = z
   );
 
 export const stalenessSchema = z.strictObject({
-  boundMs: z
-    .int()
-    .min(1_000)
-    .max(60_000)
+  boundMs: integer(1_000, 60_000)
     .default(5_000)
     .describe(
       'Maximum staleness in milliseconds of `bounded` and `session` reads, including those served from ' +
         'isolate memory. A lower value takes effect once everything read under the old one has expired.',
     ),
-  configMs: z
-    .int()
-    .min(2_000)
-    .max(60_000)
+  configMs: integer(2_000, 60_000)
     .default(2_000)
     .meta({
       description:
@@ -264,17 +244,14 @@ export const stalenessSchema = z.strictObject({
  * 0.1.0, key-value data.
  */
 const cacheSizeSchema = z.strictObject({
-  shardBytesMax: z
-    .int()
-    .min(1_048_576)
-    .max(4_294_967_296)
+  shardBytesMax: integer(1_048_576, 4_294_967_296)
     .default(2_147_483_648)
     .describe(
       'Cache size in bytes per shard, on each of its replicas. Beyond it responses are ' +
         'evicted. A change takes effect with the next request to the shard.',
     ),
   crawlThreshold: z
-    .union([z.literal(0), z.int().min(CRAWL_THRESHOLD_MIN).max(CRAWL_THRESHOLD_MAX)])
+    .union([z.literal(0), integer(CRAWL_THRESHOLD_MIN, CRAWL_THRESHOLD_MAX)])
     .default(DEFAULT_CRAWL_THRESHOLD)
     .describe(
       'A shard that has stored this many new responses in a row, of which few were read again, detects a ' +
@@ -292,10 +269,7 @@ const cacheSizeSchema = z.strictObject({
 
 /** An isolate has 128 MiB in all. */
 export const l1Schema = z.strictObject({
-  bytesMax: z
-    .int()
-    .min(0)
-    .max(100_663_296)
+  bytesMax: integer(0, 100_663_296)
     .default(33_554_432)
     .describe(
       "Size in bytes of each isolate's in-memory cache. A response can stay there while it is fresh, " +

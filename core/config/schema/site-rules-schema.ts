@@ -1,5 +1,6 @@
 // The schema of a route's error pages, and of the rules that it applies before it calls the cache or a pool: IP lists,
 // rate limits, basic auth and static responses. core/config/routing/rule-order.ts has the order of the rules.
+
 import * as z from 'zod';
 import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';
@@ -7,9 +8,11 @@ import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn, isJsonObject } from './json.ts';
 import { passwordHashProblem } from './password-hash.ts';
+import { integer } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 import { refuseRepeatedHeaders } from './refuse.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
+import { keySources } from './strategy-schema.ts';
 
 const BODY_MAX = 65_536;
 const FILLED =
@@ -37,10 +40,7 @@ const body = z
 
 export const respondSchema = z
   .strictObject({
-    status: z
-      .int()
-      .min(200)
-      .max(599)
+    status: integer(200, 599)
       .optional()
       .describe('Response status. Default: 302 with a `Location`, else 200.'),
     headers,
@@ -51,7 +51,7 @@ export const respondSchema = z
   );
 
 const errorPageSchema = z.strictObject({
-  status: z.int().min(200).max(599).optional().describe('Replaces the status of the error.'),
+  status: integer(200, 599).optional().describe('Replaces the status of the error.'),
   headers,
   body,
   origin: z.boolean().optional().describe('Also replace this error if an origin returns it.'),
@@ -90,27 +90,14 @@ export const rateLimitSchema = z
         'Routes with the same name share one count, and must agree on all other fields except `status`. ' +
           'Default: each route counts by itself, even with a limit from `routeDefaults`.',
       ),
-    requests: z.int().min(1).max(1_000_000_000).describe('Maximum requests per key and window.'),
-    windowSeconds: z
-      .int()
-      .min(1)
-      .max(86_400)
+    requests: integer(1, 1_000_000_000).describe('Maximum requests per key and window.'),
+    windowSeconds: integer(1, 86_400)
       .default(60)
       .describe('Length of the window. It begins with the first request of a key.'),
-    key: z
-      .array(
-        checkedString(
-          rules.strategyKeyProblem,
-          '`client-ip`, `path`, `url`, `query:NAME`, `header:NAME` or `cookie:NAME`.',
-        ),
-      )
-      .min(1)
-      .max(8)
-      .default(['client-ip'])
-      .describe(
-        'Rate limit key: the first of these that the request has, as in `strategy.key`. IPv6 clients are ' +
-          'counted by their /64 network, and equivalent forms of a path or URL count together.',
-      ),
+    key: keySources.describe(
+      'Rate limit key: the first of these that the request has, as in `strategy.key`. IPv6 clients are ' +
+        'counted by their /64 network, and equivalent forms of a path or URL count together.',
+    ),
     scope: z
       .enum(['edge', 'global'])
       .default('edge')
@@ -119,7 +106,7 @@ export const rateLimitSchema = z
           'several. `global`: one shared counter, which survives restarts, is never exceeded while ' +
           'it is reachable, and costs Durable Object requests and rows written.',
       ),
-    status: z.int().min(400).max(599).default(429).describe('Status for rate-limited requests.'),
+    status: integer(400, 599).default(429).describe('Status for rate-limited requests.'),
   })
   .describe(
     'Rate limiting. Rejected requests get `Retry-After`, and all responses ' +

@@ -1,8 +1,10 @@
 // The schema and validation of a route's `split`, which divides its traffic between pools by weight, as for canary
 // releases.
+
 import * as z from 'zod';
 import { getOwn, isJsonObject } from './json.ts';
 import { poolName } from './names.ts';
+import { decimal } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 
 const PERCENT = 100;
@@ -13,13 +15,9 @@ export const splitSchema = z
   .array(
     z.strictObject({
       pool: poolName,
-      weight: z
-        .number()
-        .min(0)
-        .max(PERCENT)
-        .describe(
-          'Percentage of the keys that this pool gets. If the route has no `pool`, the weights are shares of their sum.',
-        ),
+      weight: decimal(0, PERCENT).describe(
+        'Percentage of the keys that this pool gets. If the route has no `pool`, the weights are shares of their sum.',
+      ),
     }),
   )
   .min(1)

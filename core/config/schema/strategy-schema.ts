@@ -1,8 +1,10 @@
 // The schema and validation of a pool's load-balancing strategy and slow start.
+
 import * as z from 'zod';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
 import { getOwn } from './json.ts';
+import { decimal, integer } from './ranges.ts';
 import type { Path, ReportIssue } from './refuse.ts';
 import { HASHING } from './strategy-types.ts';
 
@@ -22,74 +24,61 @@ export const STRATEGY_TYPES = [
 const BOUND_MIN = 1.05;
 const BOUND_MAX = 4;
 
+const boundOrOff = z
+  .number()
+  .refine((bound) => bound === 0 || (bound >= BOUND_MIN && bound <= BOUND_MAX), {
+    error: `must be 0 (off), or at least ${BOUND_MIN} and at most ${BOUND_MAX}`,
+  })
+  .default(0);
+
+export const keySources = z
+  .array(
+    checkedString(
+      rules.strategyKeyProblem,
+      '`client-ip`, `path`, `url`, `query:NAME`, `header:NAME` or `cookie:NAME`.',
+    ),
+  )
+  .min(1)
+  .max(8)
+  .default(['client-ip']);
+
 export const strategySchema = z.strictObject({
   type: z.enum(STRATEGY_TYPES).default('round-robin').describe('Load-balancing strategy.'),
-  key: z
-    .array(
-      checkedString(
-        rules.strategyKeyProblem,
-        '`client-ip`, `path`, `url`, `query:NAME`, `header:NAME` or `cookie:NAME`.',
-      ),
-    )
-    .min(1)
-    .max(8)
-    .default(['client-ip'])
-    .describe(
-      'Hash key of hashing strategies: the first of these that the request has. `client-ip`, `path`, ' +
-        '`url`, `query:NAME`, `header:NAME` or `cookie:NAME`; `*` in a name matches any characters.',
-    ),
-  maxShare: z
-    .number()
-    .min(1.01)
-    .max(2)
+  key: keySources.describe(
+    'Hash key of hashing strategies: the first of these that the request has. `client-ip`, `path`, ' +
+      '`url`, `query:NAME`, `header:NAME` or `cookie:NAME`; `*` in a name matches any characters.',
+  ),
+  maxShare: decimal(1.01, 2)
     .default(1.1)
     .describe(
       'Only for `consistent-hash`: the maximum share of the keys that a ' +
         'backend may get, relative to the average. 1.1 = 10 % more.',
     ),
-  boundedLoad: z
-    .number()
-    .refine((bound) => bound === 0 || (bound >= BOUND_MIN && bound <= BOUND_MAX), {
-      error: `must be 0 (off), or at least ${BOUND_MIN} and at most ${BOUND_MAX}`,
-    })
-    .default(0)
-    .describe(
-      'Bounded load, for hashing strategies only: maximum requests in flight at a backend, relative ' +
-        'to the weighted average, per isolate. Further requests go to the next backends for their key. ' +
-        `0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
-    ),
+  boundedLoad: boundOrOff.describe(
+    'Bounded load, for hashing strategies only: maximum requests in flight at a backend, relative ' +
+      'to the weighted average, per isolate. Further requests go to the next backends for their key. ' +
+      `0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+  ),
   hotKeys: z
     .strictObject({
-      maxShare: z
-        .number()
-        .refine((share) => share === 0 || (share >= BOUND_MIN && share <= BOUND_MAX), {
-          error: `must be 0 (off), or at least ${BOUND_MIN} and at most ${BOUND_MAX}`,
-        })
-        .default(0)
-        .describe(
-          "For hashing strategies only: a backend's maximum share of recent requests, relative to " +
-            'the weighted average, per isolate. Above it, hot keys are spread over several backends. 0 ' +
-            `= off, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
-        ),
+      maxShare: boundOrOff.describe(
+        "For hashing strategies only: a backend's maximum share of recent requests, relative to " +
+          'the weighted average, per isolate. Above it, hot keys are spread over several backends. 0 ' +
+          `= off, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+      ),
     })
     .prefault({}),
   hashSeed: z.int().default(0).describe('Seed of the hash. Changing it moves most keys to other backends.'),
 });
 
 export const slowStartSchema = z.strictObject({
-  windowMs: z
-    .int()
-    .min(0)
-    .max(3_600_000)
+  windowMs: integer(0, 3_600_000)
     .default(0)
     .describe(
       'Slow start: milliseconds over which traffic to a backend ramps up ' +
         'after it was added, enabled or became healthy again. 0 = off.',
     ),
-  fromRatio: z
-    .number()
-    .min(0.01)
-    .max(1)
+  fromRatio: decimal(0.01, 1)
     .default(0.1)
     .describe(
       'Fraction of its share that the backend gets at first. It grows linearly until the window ends.',

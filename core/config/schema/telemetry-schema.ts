@@ -1,18 +1,17 @@
 // The schema of the access log and of alert webhooks.
+
 import * as z from 'zod';
 import { ALERT_FORMATS } from '../../alert-formats.ts';
 import { checkedString } from './checked-string.ts';
 import * as rules from './field-rules.ts';
+import { decimal } from './ranges.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const name = z.string().min(1).max(256);
 
 export const accessLogSchema = z
   .strictObject({
-    sampleRatio: z
-      .number()
-      .min(0)
-      .max(1)
+    sampleRatio: decimal(0, 1)
       .default(0)
       .describe(
         'Fraction of requests to log, sampled at random. Above 0, up to ten ' +

@@ -1,12 +1,11 @@
 // Validates a pool's timeouts, retries and hedging against each other, such as "no attempt is longer than the whole
 // request", and adjusts defaults that conflict with the values given. The checks read the raw document, as
 // cross-field.ts does.
+
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
 import { getOwn } from '../schema/json.ts';
 import type { Path, ReportIssue } from '../schema/refuse.ts';
-import type { Config } from '../schema/schema.ts';
-
-type Pool = Config['pools'][string];
+import type { Pool } from '../schema/schema.ts';
 
 /** `path` leads to the pool. O(1). */
 export function checkAttempts(pool: unknown, path: Path, refuse: ReportIssue): void {

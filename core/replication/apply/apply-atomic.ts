@@ -1,7 +1,7 @@
 // Several writes as one command: all take effect, or none does. Each write has its own key, so their order does not
 // matter, and it is enough to check all of them against the state before.
 
-import type { Command, CommandResult, EntryWrite } from '../state/commands.ts';
+import type { CommandOf, CommandResult, EntryWrite } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
@@ -11,11 +11,7 @@ import { applyDelete } from './apply-removal.ts';
 import { applyTouch } from './apply-touch.ts';
 import { isKept, liveRow } from './rows.ts';
 
-export function applyAtomic(
-  step: Step,
-  point: ApplyPoint,
-  { writes }: Extract<Command, { type: 'atomic' }>,
-): CommandResult {
+export function applyAtomic(step: Step, point: ApplyPoint, { writes }: CommandOf<'atomic'>): CommandResult {
   const { failure } = checkAtomic(step, point, writes);
   if (failure !== null) return failure;
   return { type: 'all-done', results: writes.map((write) => applyWrite(step, point, write)) };

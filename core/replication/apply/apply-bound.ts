@@ -1,7 +1,7 @@
 // Applies changes of the staleness bound: how out of date a bounded read, or an edge's cached copy, may be. Changes go
 // through the log, and a larger old bound is remembered until the replies given under it have expired.
 
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { CommandOf, CommandResult } from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
@@ -16,10 +16,7 @@ export function boundMaxMsOf(state: ReplicaState): number {
   return Math.max(state.head.boundMaxMs, boundMsOf(state));
 }
 
-export function applyBound(
-  { state, nowMs }: Step,
-  { boundMs, since }: Extract<Command, { type: 'bound' }>,
-): CommandResult {
+export function applyBound({ state, nowMs }: Step, { boundMs, since }: CommandOf<'bound'>): CommandResult {
   const { head } = state;
   if (since <= head.boundSince) return { type: 'done' };
   head.boundMaxMs = Math.max(boundMaxMsOf(state), boundMs);
@@ -34,10 +31,7 @@ export function applyBound(
  * Records that replies read under the older, larger bound have expired. Has no effect if a newer bound was logged
  * meanwhile.
  */
-export function applyBoundSettled(
-  { state }: Step,
-  { since }: Extract<Command, { type: 'boundSettled' }>,
-): CommandResult {
+export function applyBoundSettled({ state }: Step, { since }: CommandOf<'boundSettled'>): CommandResult {
   const { head } = state;
   if (since !== head.boundSince) return { type: 'done' };
   head.boundMaxMs = head.boundMs;

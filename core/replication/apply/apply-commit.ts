@@ -1,8 +1,9 @@
 // Two-phase commit at the home shard, which records the decision of a cross-shard transaction. `commit` is the commit
 // point: it atomically applies the home's own writes and records the attempt's outcome. `settle` resolves an in-doubt
 // attempt, aborting it if it has no outcome yet, and `forget` deletes the record.
+
 import { slotOfKey } from '../../sharding/slot-map.ts';
-import type { Command, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
+import type { CommandOf, CommandResult, Commit, PreparedPart } from '../state/commands.ts';
 import { hasMoved } from '../state/gate.ts';
 import { DEDUPE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -62,11 +63,7 @@ function resultOf(step: Step, point: ApplyPoint, { writes, places, votes }: Comm
   return { type: 'all-done', results };
 }
 
-export function applySettle(
-  step: Step,
-  point: ApplyPoint,
-  command: Extract<Command, { type: 'settle' }>,
-): CommandResult {
+export function applySettle(step: Step, point: ApplyPoint, command: CommandOf<'settle'>): CommandResult {
   const decided = readRecord(step, OUTCOME, command.attempt);
   if (decided === undefined && point.t <= command.home.deadline) recordDecision(step, point, command, null);
   return { type: 'settled', parts: decided?.parts ?? null };
@@ -76,11 +73,7 @@ export function applySettle(
  * Deletes the outcome records of attempts that no participant still has to commit. A record stays while a repeated
  * `commit` could still take effect.
  */
-export function applyForget(
-  step: Step,
-  point: ApplyPoint,
-  { attempts }: Extract<Command, { type: 'forget' }>,
-): CommandResult {
+export function applyForget(step: Step, point: ApplyPoint, { attempts }: CommandOf<'forget'>): CommandResult {
   for (const attempt of attempts) {
     const outcome = readRecord(step, OUTCOME, attempt);
     if (outcome === undefined) continue;

@@ -4,7 +4,7 @@
 // sets: there memory decides, here the log does.)
 
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, FillRefusal } from '../state/commands.ts';
+import type { CommandOf, CommandResult, FillRefusal } from '../state/commands.ts';
 import { mayBeCopied, recordChange } from '../state/copies.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -17,7 +17,7 @@ import { compareViewstamps, isNewer } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
 import { removeRow, storeRow } from './rows.ts';
 
-type Fill = Extract<Command, { type: 'fill' }>;
+type Fill = CommandOf<'fill'>;
 
 /**
  * The row's `born` is the position at which its token was issued, not that of the fill: later purges and fills are

@@ -3,7 +3,14 @@
 // clients) before the last page. The resize driver may repeat any command, or send it long after another driver has
 // replaced it.
 
-import type { CarriedEntry, Command, CommandResult, HandoverCommand, Intake } from '../state/commands.ts';
+import type {
+  CarriedEntry,
+  Command,
+  CommandOf,
+  CommandResult,
+  HandoverCommand,
+  Intake,
+} from '../state/commands.ts';
 import { mixHash } from '../state/digest.ts';
 import { generationOf, leadToReach } from '../state/fence.ts';
 import { hasMoved, isClosed, OPEN, SEAL, type Seal, sealOf } from '../state/gate.ts';
@@ -87,11 +94,7 @@ function applyOpen(step: Step, point: ApplyPoint): CommandResult {
   return DONE;
 }
 
-function applyTake(
-  step: Step,
-  point: ApplyPoint,
-  { source, after, page }: Extract<Command, { type: 'take' }>,
-): Intake {
+function applyTake(step: Step, point: ApplyPoint, { source, after, page }: CommandOf<'take'>): Intake {
   const { overlay, identity } = step.state;
   const before = readRecord(step, INTAKE, String(source)) ?? NO_INTAKE;
   if (!isClosed(step) || after !== before.pages) return before;

@@ -3,7 +3,7 @@
 // number holds exactly.
 
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Body, Command, CommandResult } from '../state/commands.ts';
+import type { Body, CommandOf, CommandResult } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -21,7 +21,7 @@ export const INTEGER_BYTES_MAX = 17;
 export function computeIncrement(
   step: Step,
   point: ApplyPoint,
-  command: Extract<Command, { type: 'increment' }>,
+  command: CommandOf<'increment'>,
 ): { readonly type: 'row'; readonly row: Row; readonly sum: number } | CommandResult {
   const { key, by, ttlMs } = command;
   const existing = liveRowWithValue(step, key, point.t);
@@ -55,7 +55,7 @@ export function computeIncrement(
 export function applyIncrement(
   step: Step,
   point: ApplyPoint,
-  command: Extract<Command, { type: 'increment' }>,
+  command: CommandOf<'increment'>,
 ): CommandResult {
   const made = computeIncrement(step, point, command);
   if (made.type !== 'row') return made;

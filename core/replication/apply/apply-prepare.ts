@@ -1,9 +1,10 @@
 // Two-phase commit at a participant shard. `prepare` checks the writes like an atomic command and stores them as an
 // intent, which locks their keys; `finish` applies or discards them. The rows cannot change in between, so both compute
 // the same results.
+
 import { chunksOf, scheduleChunkSweep } from '../state/body-chunks.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
+import type { CommandOf, CommandResult, EntryWrite, Prepare } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
 import { generationOf } from '../state/fence.ts';
 import { hasMoved } from '../state/gate.ts';
@@ -77,11 +78,7 @@ const LARGE_PART_KEYS = 200;
  * Removes the intent, and applies its writes if it is the committed one. An intent from any other op comes from a
  * prepare that arrived twice, and is discarded.
  */
-export function applyFinish(
-  step: Step,
-  point: ApplyPoint,
-  command: Extract<Command, { type: 'finish' }>,
-): CommandResult {
+export function applyFinish(step: Step, point: ApplyPoint, command: CommandOf<'finish'>): CommandResult {
   const intent = readRecord(step, INTENT, intentId(command));
   if (intent === undefined) return { type: 'finished', op: null };
   const { op } = intent.point.stamp;

@@ -13,7 +13,7 @@
 // unusable: it only says that no purged row is left.
 
 import { marksOfPurge } from '../state/change-marks.ts';
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { Command, CommandOf, CommandResult } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
 import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -25,7 +25,7 @@ import type { PurgeStamp } from '../state/store.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
 
-type Purge = Extract<Command, { type: 'purge' }>;
+type Purge = CommandOf<'purge'>;
 
 /** Most request ids that one scope remembers. If an older purge is repeated, it also purges what was stored since. */
 const REQUEST_IDS_MAX = 32;
@@ -70,11 +70,7 @@ export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command
  * Deletes purge stamps up to `upTo`, but never beyond the fill floor: fills whose tokens are still valid must find the
  * stamps.
  */
-export function applyFloor(
-  step: Step,
-  point: ApplyPoint,
-  { upTo, t }: Extract<Command, { type: 'floor' }>,
-): CommandResult {
+export function applyFloor(step: Step, point: ApplyPoint, { upTo, t }: CommandOf<'floor'>): CommandResult {
   const { state } = step;
   const { head, overlay } = state;
   const floor: Viewstamp = isNewer(upTo, head.fillFloor) ? head.fillFloor : upTo;

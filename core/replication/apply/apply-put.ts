@@ -3,7 +3,7 @@
 
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult, Condition, EntryWrite } from '../state/commands.ts';
+import type { CommandOf, CommandResult, Condition, EntryWrite } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -15,11 +15,7 @@ import { isAbsentSince } from './absence.ts';
 import { isKept, liveRow, storeRow } from './rows.ts';
 
 /** Stores the value unless its condition fails or the non-evictable data would exceed its limit. */
-export function applyPut(
-  step: Step,
-  point: ApplyPoint,
-  command: Extract<Command, { type: 'put' }>,
-): CommandResult {
+export function applyPut(step: Step, point: ApplyPoint, command: CommandOf<'put'>): CommandResult {
   const { key, value, tags } = command;
   const existing = liveRow(step, key, '', point.t);
   const failure = conditionFailure(step, command, existing);
@@ -48,7 +44,7 @@ export function applyPut(
 /** When the entry expires, and whether it is held (protected from eviction until then). */
 export function expiryOf(
   { t }: Pick<ApplyPoint, 't'>,
-  { ttlMs, hold }: Pick<Extract<Command, { type: 'put' }>, 'ttlMs' | 'hold'>,
+  { ttlMs, hold }: Pick<CommandOf<'put'>, 'ttlMs' | 'hold'>,
   existing: RowHead | undefined,
 ): Expiry {
   const expireAt = ttlMs === 'keep' ? (existing?.expireAt ?? null) : ttlMs === null ? null : t + ttlMs;

@@ -1,7 +1,7 @@
 // Applies a readmission, which lets a replica that lost its storage vote again. Each storage of a replica has an
 // incarnation number: from here on the new one counts toward quorums, and older ones are fenced.
 
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { CommandOf, CommandResult } from '../state/commands.ts';
 import { incarnationOf } from '../state/incarnations.ts';
 import type { Step } from '../state/step.ts';
 
@@ -32,7 +32,7 @@ export function fenceIfReplaced({ state }: Step): void {
   if (incarnationOf(head, identity.memberId) > identity.incarnation) state.loss.isFenced = true;
 }
 
-export type Readmit = Extract<Command, { type: 'readmit' }>;
+export type Readmit = CommandOf<'readmit'>;
 
 /** The primary reports the readmission as an event for operators. */
 export function reportReadmitted({ state, outputs }: Step, { member: replica, incarnation }: Readmit): void {

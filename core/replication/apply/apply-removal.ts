@@ -3,7 +3,7 @@
 
 import { isKvEntryKey, namespaceOf } from '../../sharding/entry-key.ts';
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { CommandOf, CommandResult } from '../state/commands.ts';
 import { isAgeKnown, recordChange } from '../state/copies.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHead, readRowHeads } from '../state/overlay.ts';
@@ -14,11 +14,7 @@ import { intentOn } from '../transactions/intents.ts';
 import { conditionFailure } from './apply-put.ts';
 import { isKept, leaveTombstone, liveRow, removeRow } from './rows.ts';
 
-export function applyDelete(
-  step: Step,
-  point: ApplyPoint,
-  command: Extract<Command, { type: 'delete' }>,
-): CommandResult {
+export function applyDelete(step: Step, point: ApplyPoint, command: CommandOf<'delete'>): CommandResult {
   const { key } = command;
   const existing = liveRow(step, key, '', point.t);
   const failure = conditionFailure(step, command, existing);
@@ -35,7 +31,7 @@ export function applyDelete(
 export function applyRemoval(
   step: Step,
   point: ApplyPoint,
-  command: Extract<Command, { type: 'expire' | 'evict' | 'discard' }>,
+  command: CommandOf<'expire' | 'evict' | 'discard'>,
 ): CommandResult {
   const { overlay, head } = step.state;
   const row = readRowHead(overlay, step.store, command.address);

@@ -1,7 +1,7 @@
 // Applies touches. A touch changes only an entry's expiry; clients use it to extend locks and sessions.
 
 import { marksOfKey } from '../state/change-marks.ts';
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { CommandOf, CommandResult } from '../state/commands.ts';
 import { recordChange } from '../state/copies.ts';
 import { etagOf } from '../state/etag.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
@@ -13,7 +13,7 @@ import { liveRow, storeRow } from './rows.ts';
 export function applyTouch(
   step: Step,
   point: ApplyPoint,
-  { key, condition, ttlMs }: Extract<Command, { type: 'touch' }>,
+  { key, condition, ttlMs }: CommandOf<'touch'>,
 ): CommandResult {
   const existing = liveRow(step, key, '', point.t);
   const failure = conditionFailure(step, { key, condition }, existing);

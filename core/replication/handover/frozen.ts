@@ -9,7 +9,7 @@ import { handleRead } from '../reads/reads.ts';
 import { handleWalk } from '../reads/walk.ts';
 import type { ClientReply, ClientRequest } from '../state/client-requests.ts';
 import { internalItem } from '../state/command-queue.ts';
-import type { Command, CommandResult } from '../state/commands.ts';
+import type { CommandOf, CommandResult } from '../state/commands.ts';
 import { groupTime, resumeTime } from '../state/group-time.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
 import type { ReplicaEvent } from '../state/messages.ts';
@@ -79,7 +79,7 @@ function replyFor(step: Step, request: ClientRequest): ClientReply {
  * Logs and applies one command locally. The entry has the view of the last one, so this log's rank among the other
  * replicas' logs does not change.
  */
-function conclude(step: Step, given: Extract<Command, { type: 'settle' | 'finish' }>): CommandResult {
+function conclude(step: Step, given: CommandOf<'settle' | 'finish'>): CommandResult {
   const { state, nowMs } = step;
   const { last, lastT } = state.log;
   const command = given.type === 'finish' ? withKeys(step, given) : given;

@@ -4,6 +4,7 @@
 
 import type {
   Command,
+  CommandOf,
   CommandResult,
   FillToken,
   HandoverPage,
@@ -102,7 +103,7 @@ export type HandoverRequest =
   /** Takes a surviving replica out of its group for a shard reset (handover/frozen.ts). */
   | { readonly type: 'freeze' }
   /** Resolves an open transaction at a frozen replica, which logs and applies the command alone. */
-  | { readonly type: 'conclude'; readonly command: Extract<Command, { type: 'settle' | 'finish' }> };
+  | { readonly type: 'conclude'; readonly command: CommandOf<'settle' | 'finish'> };
 
 export interface Frozen {
   readonly type: 'frozen';

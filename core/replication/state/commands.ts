@@ -215,6 +215,8 @@ export type Command =
   /** From the primary, at the start of its view, and to mark where a restarted instance's clock begins (copies.ts). */
   | { readonly type: 'viewStart' };
 
+export type CommandOf<Type extends Command['type']> = Extract<Command, { type: Type }>;
+
 /** Whether the command only stores a fetched response. */
 export function isPlainFill(command: Command): boolean {
   return command.type === 'fill' && command.purges !== true;

@@ -4,7 +4,9 @@
 //
 // They use two multiplicative 32-bit lanes over UTF-16 units or 32-bit words, like the cyrb53 family. SHA-256 is not
 // available here: the core has no crypto, and a step cannot wait for it.
+
 import type { Command, Condition, PurgeSelector, Value } from './commands.ts';
+import { scopeOf } from './purge-scope.ts';
 
 interface Lanes {
   a: number;
@@ -76,20 +78,8 @@ function conditionText(condition: Condition | null): string {
 }
 
 function selectorText(selector: PurgeSelector): string {
-  switch (selector.type) {
-    case 'all':
-      return 'all';
-    case 'url':
-      return `url:${selector.key}`;
-    case 'tag':
-      return `tag:${selector.tag}`;
-    case 'response-tag':
-      return `response-tag:${selector.tag}`;
-    case 'prefix':
-      return `prefix:${selector.prefix}`;
-    case 'namespace':
-      return `namespace:${selector.namespace}`;
-  }
+  if (selector.type === 'all') return 'all';
+  return selector.type === 'url' ? `url:${selector.key}` : scopeOf(selector);
 }
 
 /**

@@ -1,10 +1,11 @@
 // Intents: what a replica group has promised to write, in two-phase commit, for a cross-shard transaction that is not
 // decided yet. An intent locks its keys, also those that the transaction only checks, from its `prepare` to its
 // `finish`. This file stores intents and finds the commands and reads that conflict with them.
+
 import { isEntryUnder, namespaceOf } from '../../sharding/entry-key.ts';
 import { base64Of, bytesOfBase64 } from '../../value-text.ts';
 import type { ReadSpan } from '../state/client-requests.ts';
-import type { Body, Command, EntryWrite, PartName, TransactionHome } from '../state/commands.ts';
+import type { Body, Command, CommandOf, EntryWrite, PartName, TransactionHome } from '../state/commands.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { type RecordKind, readRecord, readRecords } from '../state/records.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
@@ -82,7 +83,7 @@ export function changedKeys({ writes }: Intent): string[] {
 }
 
 /** Names the keys that the finish will change, if any. */
-export function withKeys(step: Applied, finish: Extract<Command, { type: 'finish' }>): Command {
+export function withKeys(step: Applied, finish: CommandOf<'finish'>): Command {
   const intent = readRecord(step, INTENT, intentId(finish));
   const commits = intent !== undefined && intent.point.stamp.op === finish.committedOp;
   return { ...finish, keys: commits ? changedKeys(intent) : [] };

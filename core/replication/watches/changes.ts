@@ -4,7 +4,7 @@
 // knows, the watcher must read everything again (`isReset`).
 
 import { isEntryUnder, isKvEntryKey, nameOf } from '../../sharding/entry-key.ts';
-import type { Command } from '../state/commands.ts';
+import type { CommandOf } from '../state/commands.ts';
 import { etagOf } from '../state/etag.ts';
 import { isClosed } from '../state/gate.ts';
 import { isAdmitted } from '../state/incarnations.ts';
@@ -99,7 +99,7 @@ export function notifyDelayMs({ primary }: Pick<ReplicaState, 'primary'>): numbe
 interface LogMentions {
   /** Maps each key to the last op that mentions it. */
   readonly keys: ReadonlyMap<string, number>;
-  readonly purges: Extract<Command, { type: 'purge' }>['selector'][];
+  readonly purges: CommandOf<'purge'>['selector'][];
   readonly upTo: LogPosition;
 }
 

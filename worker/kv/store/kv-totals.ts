@@ -1,10 +1,12 @@
 // Runs an aggregate query (count, sum and others) over key-value entries for `KvStore`: validates it, sends it to the
 // shards, and formats the totals that they return.
+
 import type { FieldError } from '../../../core/config/schema/field-error.ts';
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import type { ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import type { FoldQuery, Grouping, GroupTotals } from '../../../core/sharding/fold-entries.ts';
+import { emptyTotals } from '../../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { invalid, Problem } from '../../api/problem.ts';
@@ -71,16 +73,7 @@ export async function totalsOf(
 }
 
 /** An ungrouped query has one result, even if no entry matches. */
-const NOTHING: GroupTotals = {
-  name: '',
-  count: 0,
-  bytes: 0,
-  integers: 0,
-  sum: 0n,
-  min: null,
-  max: null,
-  reduced: [],
-};
+const NOTHING = emptyTotals('');
 
 function formatGroup(
   group: GroupTotals,
