@@ -6,46 +6,13 @@
 //   any other        one replica of a shard        shard-replica/replica.ts
 
 import { WITNESS_NAMES, type WitnessOffer, type WitnessReply } from '../core/directory/witnesses.ts';
-import type { PurgeSelector } from '../core/replication/state/commands.ts';
 import { RATE_COUNTER_NAMES } from '../core/site-rules/rate-counters.ts';
 import type {
-  AwaitFillReply,
-  AwaitFillRequest,
-  BatchReply,
-  BatchRequest,
-  CountedMessage,
-  EdgeHeader,
-  HandOverReply,
-  HandOverRequest,
-  KvEntriesReply,
-  KvEntriesRequest,
-  KvExportReply,
-  KvExportRequest,
-  KvFoldReply,
-  KvFoldRequest,
-  KvNamesReply,
-  KvNamesRequest,
-  KvPageReply,
-  KvPageRequest,
-  KvReadReply,
-  KvReadRequest,
-  LookupReply,
-  LookupRequest,
-  LookupsReply,
-  LookupsRequest,
-  PackedMessage,
   PurgedReplicaRpc,
   ReplicaAddress,
-  ReplicaStatus,
-  Reservation,
   ShardReplicaRpc,
-  SharedCallReply,
-  SharedCallRequest,
   SpendReply,
   SpendRequest,
-  StageReply,
-  SubmitReply,
-  SubmitRequest,
 } from './interfaces/shard-replica.ts';
 import type { WitnessRpc } from './interfaces/witness.ts';
 import { RateCounter } from './shard-replica/rate-counter.ts';
@@ -135,88 +102,88 @@ export class ShardReplica
     setTimeout(() => this.ctx.abort('This storage was declared lost, and is empty'), 0);
   }
 
-  deliver(to: ReplicaAddress, message: PackedMessage): Promise<CountedMessage | null> {
-    return this.#replica().deliver(to, message);
+  deliver(...args: Parameters<Replica['deliver']>) {
+    return this.#replica().deliver(...args);
   }
 
-  submit(request: SubmitRequest): Promise<SubmitReply> {
-    return this.#replica().submit(request);
+  submit(...args: Parameters<Replica['submit']>) {
+    return this.#replica().submit(...args);
   }
 
-  lookup(request: LookupRequest): Promise<LookupReply> {
-    return this.#replica().lookup(request);
+  lookup(...args: Parameters<Replica['lookup']>) {
+    return this.#replica().lookup(...args);
   }
 
-  lookups(request: LookupsRequest): Promise<LookupsReply> {
-    return this.#replica().lookups(request);
+  lookups(...args: Parameters<Replica['lookups']>) {
+    return this.#replica().lookups(...args);
   }
 
-  awaitFill(request: AwaitFillRequest): Promise<AwaitFillReply> {
-    return this.#replica().awaitFill(request);
+  awaitFill(...args: Parameters<Replica['awaitFill']>) {
+    return this.#replica().awaitFill(...args);
   }
 
-  gathered(request: SharedCallRequest): Promise<SharedCallReply> {
-    return this.#replica().gathered(request);
+  gathered(...args: Parameters<Replica['gathered']>) {
+    return this.#replica().gathered(...args);
   }
 
-  kvRead(request: KvReadRequest): Promise<KvReadReply> {
-    return this.#replica().kvRead(request);
+  kvRead(...args: Parameters<Replica['kvRead']>) {
+    return this.#replica().kvRead(...args);
   }
 
-  kvBatch(request: BatchRequest): Promise<BatchReply> {
-    return this.#replica().kvBatch(request);
+  kvBatch(...args: Parameters<Replica['kvBatch']>) {
+    return this.#replica().kvBatch(...args);
   }
 
-  kvPairs(request: KvEntriesRequest): Promise<KvEntriesReply> {
-    return this.#replica().kvPairs(request);
+  kvPairs(...args: Parameters<Replica['kvPairs']>) {
+    return this.#replica().kvPairs(...args);
   }
 
-  kvNames(request: KvNamesRequest): Promise<KvNamesReply> {
-    return this.#replica().kvNames(request);
+  kvNames(...args: Parameters<Replica['kvNames']>) {
+    return this.#replica().kvNames(...args);
   }
 
-  kvPage(request: KvPageRequest): Promise<KvPageReply> {
-    return this.#replica().kvPage(request);
+  kvPage(...args: Parameters<Replica['kvPage']>) {
+    return this.#replica().kvPage(...args);
   }
 
-  kvFold(request: KvFoldRequest): Promise<KvFoldReply> {
-    return this.#replica().kvFold(request);
+  kvFold(...args: Parameters<Replica['kvFold']>) {
+    return this.#replica().kvFold(...args);
   }
 
-  kvExport(request: KvExportRequest): Promise<KvExportReply> {
-    return this.#replica().kvExport(request);
+  kvExport(...args: Parameters<Replica['kvExport']>) {
+    return this.#replica().kvExport(...args);
   }
 
-  handOver(request: HandOverRequest): Promise<HandOverReply> {
-    return this.#replica().handOver(request);
+  handOver(...args: Parameters<Replica['handOver']>) {
+    return this.#replica().handOver(...args);
   }
 
-  reserve(reservation: Reservation): Promise<void> {
-    return this.#replica().reserve(reservation);
+  reserve(...args: Parameters<Replica['reserve']>) {
+    return this.#replica().reserve(...args);
   }
 
-  stage(to: ReplicaAddress, header: EdgeHeader, hash: string, bytes: Uint8Array): Promise<StageReply> {
-    return this.#replica().stage(to, header, hash, bytes);
+  stage(...args: Parameters<Replica['stage']>) {
+    return this.#replica().stage(...args);
   }
 
-  renew(...args: Parameters<Replica['renew']>): Promise<void> {
+  renew(...args: Parameters<Replica['renew']>) {
     return this.#replica().renew(...args);
   }
 
-  release(...args: Parameters<Replica['release']>): Promise<void> {
+  release(...args: Parameters<Replica['release']>) {
     return this.#replica().release(...args);
   }
 
-  reportReads(urlHashes: readonly number[]): Promise<void> {
-    return this.#replica().reportReads(urlHashes);
+  reportReads(...args: Parameters<Replica['reportReads']>) {
+    return this.#replica().reportReads(...args);
   }
 
-  status(to: ReplicaAddress): Promise<ReplicaStatus> {
-    return this.#replica().status(to);
+  status(...args: Parameters<Replica['status']>) {
+    return this.#replica().status(...args);
   }
 
-  covered(to: ReplicaAddress, selectors: readonly PurgeSelector[]): Promise<number | null> {
-    return this.#replica().covered(to, selectors);
+  covered(...args: Parameters<Replica['covered']>) {
+    return this.#replica().covered(...args);
   }
 
   override fetch(request: Request): Promise<Response> {
