@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { createServer } from 'node:net';
 import { join, relative } from 'node:path';
+import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { RESTART_FILE } from '../support/address-file.ts';
 import { overwriteFile } from '../support/overwrite-file.ts';
@@ -34,6 +35,8 @@ export class FirstProcess {
   readonly link: Link;
   /** Call when that supervisor serves. A restart waits until then. */
   onStarted: (started: Started) => void = () => {};
+  /** Takes the lines of a successor's stdout. */
+  onLine: (line: string) => void = console.log;
   readonly #started = new Promise<Started>((resolve) => {
     this.onStarted = resolve;
   });
@@ -107,10 +110,12 @@ export class FirstProcess {
     const command = program.endsWith('start.ts') ? [program] : [program, 'start'];
     const child = spawn(process.execPath, [...process.execArgv, ...command, ...flags], {
       // Its workerds hold its stderr too, so `close` comes only when they have exited as well.
-      stdio: ['ignore', 'inherit', 'pipe', 'ipc', lockFd ?? 'ignore'],
+      // An inherited stdout would become blocking for all that share it, whenever one of them starts or exits.
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc', lockFd ?? 'ignore'],
       env: { ...environment, ...own, [SUCCESSION_VARIABLE]: JSON.stringify(succession) },
     });
     this.#children.add(child);
+    if (child.stdout) createInterface(child.stdout).on('line', this.onLine);
     child.stderr?.setEncoding('utf8').on('data', (data) => process.stderr.write(data));
     return child.on('close', (status) => {
       this.#children.delete(child);

@@ -54,8 +54,8 @@ export async function takeOver(
 ): Promise<Map<number, Sockets>> {
   const state = await openStateFolder(join(socketFolder, `trial.${generation}`));
   try {
-    const { variables, onBuild, onLine } = serving;
-    const trial = await serveEdge({ state, host: '127.0.0.1', ports: [0], variables, onBuild, onLine });
+    const { variables, bundle, onLine } = serving;
+    const trial = await serveEdge({ state, host: '127.0.0.1', ports: [0], variables, bundle, onLine });
     await trial.workerd.kill9();
   } finally {
     state.release();

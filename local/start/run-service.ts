@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
+import { findBundle } from '../bundle/find-bundle.ts';
 import { monitorDisk } from '../supervision/disk-monitor.ts';
 import { measureForShards, serveDiskSpace } from '../supervision/disk-service.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
@@ -20,7 +21,7 @@ import { StartError, sentenceOf } from '../support/start-error.ts';
 import { versionOfPackage } from '../support/version-of-package.ts';
 import { bracketed, clientOf } from '../workerd/call-edge.ts';
 import { type Generation, pathOf, rolesOf, socketFolder } from '../workerd/edge-processes.ts';
-import { startGuard } from '../workerd/guard.ts';
+import { startGuard, stopGuard } from '../workerd/guard.ts';
 import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
@@ -158,7 +159,9 @@ async function start(options: StartOptions): Promise<void> {
           onDisk: (type, path) =>
             void laterEvents.then((events) => events.post(type, 'access-log', { path })),
         });
-  undo.push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
+  const logsToStdout = options.accessLog === '-';
+  if (logsToStdout) firstProcess.onLine = (line) => accessLog?.write(line);
+  (logsToStdout ? undoAtExit : undo).push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
   reopenLog = async () => accessLog?.reopen();
   const given = chooseConfig(options, folder);
   const hasMocks = options.mocks && (given === null || options.isMockPortGiven);
@@ -179,6 +182,7 @@ async function start(options: StartOptions): Promise<void> {
   checkDescriptorLimit(notify);
   // Early, since the first workerd waits for it.
   startGuard();
+  undoAtExit.push(stopGuard);
   const backups =
     options.backups === null
       ? null
@@ -230,11 +234,15 @@ async function start(options: StartOptions): Promise<void> {
     },
     generation,
     backupsSocket: backups?.socket,
-    diskAddress: disk.address,
+    disk,
     document: given ? JSON.parse(given.text) : undefined,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,
-    onBuild: () => notify('bundling the Worker (once after every change) …'),
+    // Here, so that writes do not wait for it in a restart.
+    bundle: await findBundle({
+      spareFolder: state.path,
+      onBuild: () => notify('bundling the Worker (once after every change) …'),
+    }),
   };
   const serve = (isLimited: boolean, prepare: ServeOptions['prepare'] = null) =>
     serveEdge({ ...serving, roles: rolesOf(isLimited ? 1 : processes), prepare });
@@ -283,14 +291,10 @@ async function start(options: StartOptions): Promise<void> {
   void monitorDisk(state.path, events, notify, untilNextRound);
   void monitorState(state, events, notify, untilNextRound);
   // These events resolve the incidents that an earlier run may have left open.
+  const reason = 'the edge rejected it; stderr has the details';
   if (problem === null) events.post('reload-succeeded', 'config');
-  else
-    events.post('reload-failed', 'config', {
-      path: options.config ?? 'roundel.json',
-      reason: 'the edge rejected it; stderr has the details',
-    });
-  if (options.accessLog === null || options.accessLog === '-')
-    events.post('disk-recovered', 'access-log', {});
+  else events.post('reload-failed', 'config', { path: options.config ?? 'roundel.json', reason });
+  if (accessLog === null || logsToStdout) events.post('disk-recovered', 'access-log', {});
   if (config !== null) await rememberSource(config, state.path);
   const file = given?.type === 'file' && (!given.isFound || isMarked(given, state.path)) ? given : null;
   const current = await configInUse(edge);
@@ -346,14 +350,10 @@ async function start(options: StartOptions): Promise<void> {
     notify(`restarted: release ${versionOfPackage()} serves, supervised by PID ${process.pid}`);
     return send(process, { type: 'done', problem });
   }
-  const {
-    ports: [port = 0],
-    redisPort,
-  } = edge;
   offerHandover(firstProcess.link, edge, supervisor, retire);
   firstProcess.onStarted({
-    port,
-    redisPort,
+    port: edge.ports[0] ?? 0,
+    redisPort: edge.redisPort,
     processes: edge.processes.length,
     socketFolder: generation.socketFolder,
     lockFd: state.lockFd,
@@ -375,7 +375,7 @@ async function start(options: StartOptions): Promise<void> {
     origins,
   });
   // If the access log goes to stdout, nothing else may.
-  if (options.accessLog === '-') log(greeting);
+  if (logsToStdout) log(greeting);
   else console.log(greeting);
   // Node would write its compile cache only at an orderly exit. Node 20 has none.
   module.flushCompileCache?.();

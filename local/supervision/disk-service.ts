@@ -1,22 +1,13 @@
 // A small HTTP service by which the Worker reads the free disk space of the state directory before it copies shards
-// (durable-objects/directory/host-disk.ts), since workerd cannot measure it. It listens on a loopback port, because a
-// full disk may have no space for a Unix socket.
-import { once } from 'node:events';
+// (durable-objects/directory/host-disk.ts), since workerd cannot measure it.
 import { stat, statfs } from 'node:fs/promises';
-import type { AddressInfo } from 'node:net';
-import { createServer } from '../support/http.ts';
+import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
 
 export interface MeasuredDisk {
   readonly freeBytes: number;
   readonly totalBytes: number;
-}
-
-export interface DiskService {
-  /** HOST:PORT */
-  readonly address: string;
-  close(): void;
 }
 
 export async function measureDisk(path: string): Promise<MeasuredDisk> {
@@ -37,16 +28,10 @@ export async function measureForShards(
   return { ...disk, freeBytes: disk.freeBytes + (slices?.dev === state.dev ? sliceBytes : 0) };
 }
 
-export async function serveDiskSpace(measure: () => Promise<MeasuredDisk>): Promise<DiskService> {
-  const server = createServer({ keepAliveTimeout: 0 }, (_, response) => {
+export const serveDiskSpace = (measure: () => Promise<MeasuredDisk>): Promise<LoopbackService> =>
+  serveOnLoopback((_, response) =>
     measure().then(
       (space) => response.end(JSON.stringify(space)),
       (error: unknown) => response.writeHead(500).end(sentenceOf(error)),
-    );
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return {
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    close: () => server.close().closeAllConnections(),
-  };
-}
+    ),
+  );

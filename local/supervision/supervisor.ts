@@ -107,7 +107,7 @@ export class Supervisor {
     this.#handover = { ended, end: endHandover };
     // A stand-in's connection keeps the first from exiting, so elsewhere nothing would show that its clients are gone.
     if (first.servesClients && process.platform === 'linux') {
-      const standIn = await edge.handover.startStandIn();
+      const standIn = await edge.startStandIn();
       const heartbeat = new Heartbeat(standIn.heartbeat);
       await heartbeat.send();
       this.#leaving.add({ workerd: standIn.first, heartbeat });

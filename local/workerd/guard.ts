@@ -1,6 +1,7 @@
 // The starter's side of the guard process (guard-workerd.ts). There is one for all workerds. It is started when it is
 // first needed, and replaced if it dies.
 import { type ChildProcess, type SendHandle, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import type { Server, Socket } from 'node:net';
 import { programFile } from '../support/repository.ts';
 
@@ -41,6 +42,12 @@ export function startGuard(): ChildProcess {
   child.channel?.unref();
   (child.stdin as Socket | null)?.unref();
   return child;
+}
+
+/** As a container's first process, Node reaps no orphans: a guard that outlived its supervisor would stay a zombie. */
+export async function stopGuard(): Promise<void> {
+  guard?.ref();
+  if (guard?.kill('SIGKILL')) await once(guard, 'exit');
 }
 
 /** From now until it exits, `workerd` is killed if this process dies. */

@@ -40,7 +40,7 @@ export interface ServeOptions {
   /** Another Worker than the product's, relative to the repository. */
   readonly entry?: string;
   /** The Worker, if the caller has built it already. */
-  readonly bundle?: Bundle;
+  readonly bundle?: Bundle | undefined;
   /** What that needs beyond wrangler.toml. */
   readonly compatibilityFlags?: readonly string[];
   /** Idle objects stay in memory, for an entry that ends them by a clock of its own. */
@@ -50,9 +50,8 @@ export interface ServeOptions {
   readonly document?: WorkerdConfigInput['document'];
   readonly network?: WorkerdConfigInput['network'];
   readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
-  readonly diskAddress?: WorkerdConfigInput['diskAddress'];
+  readonly disk?: WorkerdConfigInput['disk'];
   readonly generation?: Generation;
-  readonly onBuild?: (() => void) | undefined;
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
@@ -72,10 +71,9 @@ export interface ServedEdge {
   readonly control: Control;
   readonly files: DamagedFiles;
   /** These need a `generation`. */
-  readonly handover: Pick<EdgeProcesses, 'keepFirstSockets' | 'copySockets' | 'detachSockets'> & {
-    /** Starts a process that serves the clients of the first, without its objects. */
-    startStandIn(): Promise<ServedProcess & { readonly number: number }>;
-  };
+  readonly handover: Pick<EdgeProcesses, 'keepFirstSockets' | 'copySockets' | 'detachSockets'>;
+  /** Starts a process that serves the clients of the first, without its objects. */
+  startStandIn(): Promise<ServedProcess & { readonly number: number }>;
   /** The size of the slices on disk. */
   sliceBytes(): number;
 }
@@ -101,14 +99,9 @@ const PRIVATE_HOST = '127.0.0.1';
  * first request can arrive: "ready" on the real port already means "with this configuration".
  */
 export async function serveEdge(options: ServeOptions): Promise<ServedEdge> {
-  const { entry, onBuild, prepare, onLine = () => {} } = options;
+  const { entry, prepare, onLine = () => {} } = options;
   const bundle =
-    options.bundle ??
-    (await findBundle({
-      spareFolder: options.state.path,
-      ...(entry ? { entry } : {}),
-      ...(onBuild ? { onBuild } : {}),
-    }));
+    options.bundle ?? (await findBundle({ spareFolder: options.state.path, ...(entry ? { entry } : {}) }));
   const files = new DamagedFiles(options.state, options.variables.ROUNDEL_CORRUPTION_KEY, (line) =>
     onLine(`roundel: ${line}`),
   );
@@ -197,7 +190,7 @@ async function startProcesses(
       document: options.document,
       network: options.network,
       backupsSocket: options.backupsSocket,
-      diskAddress: options.diskAddress,
+      disk: options.disk,
     },
     onLine: (line) => {
       if (!files.scanLine(line)) onLine(withSources(line));
@@ -278,14 +271,10 @@ async function startProcesses(
         kill9: () => processes.kill9().finally(closeServices),
       },
       processes: [first, ...others].map(served),
-      handover: {
-        keepFirstSockets: () => processes.keepFirstSockets(),
-        copySockets: () => processes.copySockets(),
-        detachSockets: (number) => processes.detachSockets(number),
-        async startStandIn() {
-          const number = await processes.addStandIn();
-          return { ...served(await start(number), number), number };
-        },
+      handover: processes,
+      async startStandIn() {
+        const number = await processes.addStandIn();
+        return { ...served(await start(number), number), number };
       },
       control,
       files,

@@ -1,23 +1,14 @@
 // The service at which all workerd processes ask for room before they write a slice, and report the slices that they
-// use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it. It listens on a loopback port,
-// because a full disk may have no space for a Unix socket.
-import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
+// use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it.
 import { statfs } from 'node:fs/promises';
-import type { AddressInfo } from 'node:net';
 import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/schema/slices-limit.ts';
-import { createServer } from '../support/http.ts';
+import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import { type Control, clientOf } from './call-edge.ts';
 import { SliceFolder } from './slice-folder.ts';
 
-export interface SliceKeeper {
+export interface SliceKeeper extends LoopbackService {
   readonly folder: string;
-  /** HOST:PORT */
-  readonly address: string;
-  /** The value of `Authorization`, since other users of this machine can reach the port. */
-  readonly key: string;
   storedBytes(): number;
-  close(): void;
 }
 
 const TRIM_INTERVAL_MS = 1_000;
@@ -34,29 +25,26 @@ export async function startSliceKeeper(folder: string, control: Control): Promis
       return space?.blocks ? space.bavail * space.bsize : Infinity;
     },
   });
-  const key = randomUUID();
-  const server = createServer({ keepAliveTimeout: 0 }, async ({ url = '', headers }, response) => {
+  const service = await serveOnLoopback(async ({ url = '' }, response) => {
     const [, action, name, size] = CALL.exec(url) ?? [];
-    if (name === undefined || headers.authorization !== key) return void response.writeHead(400).end();
+    if (name === undefined) return void response.writeHead(400).end();
     const refusal = await (action === 'use'
       ? slices.use(name, Number(size))
       : slices.admit(name, Number(size)));
     response.writeHead(refusal ? 507 : 204).end(refusal ?? undefined);
   });
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
   void slices.scan();
   const timers = [
     setInterval(() => void slices.trim(), TRIM_INTERVAL_MS).unref(),
     setInterval(() => void slices.scan(), SCAN_INTERVAL_MS).unref(),
   ];
   return {
+    ...service,
     folder,
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
-    key,
     storedBytes: () => slices.bytes,
     close() {
       for (const timer of timers) clearInterval(timer);
-      server.close().closeAllConnections();
+      service.close();
     },
   };
 }

@@ -6,9 +6,9 @@ import { join, relative } from 'node:path';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import type { WranglerConfig } from '../bundle/wrangler-config.ts';
+import type { LoopbackService } from '../support/http.ts';
 import { repository } from '../support/repository.ts';
 import { text } from './capnp-text.ts';
-import type { LogService } from './log-service.ts';
 import {
   extensionOf,
   gatewayService,
@@ -36,7 +36,7 @@ export interface WorkerdConfigInput {
   /** Absolute folder of the Durable Objects' storage. */
   readonly objectsFolder: string;
   /** Without it, large responses are not cached. */
-  readonly slices?: Pick<SliceKeeper, 'folder' | 'address' | 'key'>;
+  readonly slices?: SliceKeeper;
   /** Folder in which the configuration will lie: module files are named relative to it. */
   readonly configFolder: string;
   /** Where to read a file of the release from. */
@@ -45,10 +45,10 @@ export interface WorkerdConfigInput {
   readonly variables: readonly string[];
   /** Unix socket of `--backups` (local/backup/backup-folder.ts). */
   readonly backupsSocket?: string | undefined;
-  /** HOST:PORT of local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
-  readonly diskAddress?: string | undefined;
+  /** local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
+  readonly disk?: LoopbackService | undefined;
   /** Without it, the access log goes to the console. */
-  readonly log?: Pick<LogService, 'address' | 'key'>;
+  readonly log?: LoopbackService;
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
   /** The configuration that the edge will probably serve. It only decides which backends get a service. */
@@ -98,7 +98,7 @@ const SLICE_BINDINGS = [
   '(name = "ROUNDEL_SLICE_KEEPER", service = "slice-keeper")',
 ];
 
-const keyedService = (name: string, { address, key }: Pick<LogService, 'address' | 'key'>) =>
+const keyedService = (name: string, { address, key }: LoopbackService) =>
   `(name = ${text(name)}, external = (address = ${text(address)}, http = (injectRequestHeaders = [(name = "Authorization", value = ${text(key)})])))`;
 
 const sliceServices = ({ folder, ...keeper }: NonNullable<WorkerdConfigInput['slices']>) => [
@@ -113,7 +113,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     bundle,
     multiProcess,
     backupsSocket,
-    diskAddress,
+    disk,
     log,
     slices,
     connections,
@@ -148,7 +148,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       : []),
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING, ...origins.bindings] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
-    ...(diskAddress ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
+    ...(disk ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
     ...(isPlain(edge) && log ? ['(name = "ROUNDEL_LOG", service = "log")'] : []),
     ...(slices ? SLICE_BINDINGS : []),
     ...(network(edge).bindings ?? []),
@@ -201,12 +201,12 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(backupsSocket
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
-    ...(diskAddress ? [`(name = "disk-space", external = (address = ${text(diskAddress)}, http = ()))`] : []),
+    ...(disk ? [keyedService('disk-space', disk)] : []),
     ...(log ? [keyedService('log', log)] : []),
     ...(slices ? sliceServices(slices) : []),
     ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];
-  const disk = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;
+  const storage = `(name = "objects", disk = (path = ${text(input.objectsFolder)}, writable = true))`;
   return `using Workerd = import "/workerd/workerd.capnp";
 
 const config :Workerd.Config = (
@@ -214,7 +214,7 @@ const config :Workerd.Config = (
   services = [
     (name = "internet", network = (allow = ["public", "private"], tlsOptions = (trustBrowserCas = true))),
     (name = "nothing", external = (address = "unix:/dev/null", http = ())),
-    ${[...(hasObjects ? [disk] : []), ...beside, ...edges].join(',\n    ')}
+    ${[...(hasObjects ? [storage] : []), ...beside, ...edges].join(',\n    ')}
   ],
   sockets = [
     ${sockets.join(',\n    ')}

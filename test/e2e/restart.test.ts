@@ -1,7 +1,9 @@
 // `roundel restart`. The drain limit is an hour, so whatever holds up the old processes fails the test.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, type TestContext } from 'vitest';
+import { repository } from '../../local/support/repository.ts';
 import { commandOf, isRunning, parentOf } from '../../local/workerd/process-table.ts';
 import { canSharePorts } from '../../local/workerd/shared-port.ts';
 import { onlyIf } from '../support/only-if.ts';
@@ -14,6 +16,11 @@ const ON_LINUX = onlyIf(
   'needs Linux and shared ports',
 );
 const SLOW = { ...ON_LINUX, tags: 'slow' };
+const CONTAINER = ['-Urpf', '--mount-proc'];
+const IN_CONTAINER = {
+  ...onlyIf(spawnSync('unshare', [...CONTAINER, 'true']).status === 0, 'needs user namespaces'),
+  tags: 'slow',
+};
 const RESTARTED = { status: 0, stderr: '' };
 
 type Service = Awaited<ReturnType<typeof startService>>;
@@ -155,4 +162,26 @@ it('leaves nothing running if the first process is killed afterwards', SLOW, asy
   expect(results).toContainEqual(RESTARTED);
   command.child.kill('SIGKILL');
   await waitUntil(() => processesOfGroup(command.pid).length === 0);
+});
+
+it('leaves no zombie in a container, and stops although nobody reads the log', IN_CONTAINER, async (test) => {
+  const { command, starter, restart, call } = await startService(test, {
+    command: ['unshare', ...CONTAINER, process.execPath, join(repository, 'local/start.ts')],
+    args: ['--access-log', '-'],
+  });
+  const children = () => readdirSync('/proc').filter((pid) => parentOf(Number(pid)) === starter).length;
+  const before = children();
+  expect([await restart(), await restart()]).toEqual([RESTARTED, RESTARTED]);
+  // A successor has taken the place of the workerd.
+  await waitUntil(() => children() === before);
+  await call('/logged');
+  await waitUntil(() => command.stdout().includes('"path":"/logged"'));
+  command.child.stdout?.pause();
+  try {
+    for (let i = 0; i < 100; i++) await call(`/version?${'x'.repeat(8_000)}`);
+    process.kill(starter, 'SIGTERM');
+    await waitUntil(() => command.child.exitCode === 0);
+  } finally {
+    command.child.stdout?.resume();
+  }
 });

@@ -140,12 +140,23 @@ describe('a stop', () => {
     }
     const idle = await openWebSocket(port);
     const busy = await openWebSocket(port);
+    const large = `\x82\x7f\0\0\0\0\0\x01\0\x01${'b'.repeat(65_537)}`;
+    upgraded[0]?.write(large, 'latin1');
+    await waitUntil(() => idle.frames() === large);
     // A whole frame, and the first bytes of one with 300 bytes.
     upgraded[1]?.write(Buffer.from('\x81\x01a\x81\x7e\x01', 'latin1'));
     await waitUntil(() => busy.frames().startsWith('\x81\x01a'));
+    // If the relay still remembered this one, the runtime would warn when the drain wakes it.
+    const closed = await openWebSocket(port);
+    upgraded[2]?.once('data', () => upgraded[2]?.write('\x88\0', 'latin1'));
+    closed.socket.write('\x88\x80mask', 'latin1');
+    await waitUntil(() => closed.frames() !== '');
+    closed.socket.end();
+    await waitUntil(() => upgraded[2]?.readableEnded);
 
     command.child.kill('SIGTERM');
-    await waitUntil(() => idle.frames() === RESTART_FRAME);
+    await waitUntil(() => idle.frames() !== large || command.child.exitCode !== null);
+    expect(idle.frames().slice(large.length)).toBe(RESTART_FRAME);
     upgraded[1]?.write(Buffer.from(`\x2c${'b'.repeat(300)}\x81\x01c`, 'latin1'));
     // Neither client responds to the close frame.
     expect(await command.ended).toBe(0);
@@ -153,7 +164,33 @@ describe('a stop', () => {
     const [plain, encoded] = await Promise.all(streams);
     expect(plain?.body).toMatch(/^data: 1\n\n(:\n\n)+$/);
     expect(encoded?.body).toBe('data: 1\n\n');
-    expect(command.stderr()).not.toMatch(/exception|error/i);
+    expect(command.stderr()).not.toMatch(/exception|error|different request/i);
+  });
+
+  it('lets a slow WebSocket handshake and the event stream of a POST finish', async (test) => {
+    const { command, port, call, held, upgraded } = await startService(test);
+    const idle = await openWebSocket(port);
+    const late = openWebSocket(port, '/held');
+    const streams = [];
+    for (const method of ['POST', 'GET']) {
+      streams.push(call(`/held/${method}`, method));
+      const response = await waitUntil(() => held[streams.length - 1]);
+      response
+        .writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' })
+        .write('data: o');
+    }
+    const handshake = await waitUntil(() => upgraded[1]);
+
+    command.child.kill('SIGTERM');
+    // The end of these two shows that their time limits have passed.
+    await Promise.all([streams[1], waitUntil(() => idle.socket.closed)]);
+    handshake.uncork();
+    held[0]?.end('ne\n\n');
+    const { frames, socket } = await late;
+    await waitUntil(() => socket.closed);
+    expect(frames()).toBe(RESTART_FRAME);
+    expect((await streams[0])?.body).toMatch(/^data: one\n\n/);
+    expect(await command.ended).toBe(0);
   });
 
   it('lets an open Redis transaction finish', async (test) => {

@@ -137,7 +137,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
       redisPort: options.redis ? 0 : undefined,
       variables,
       backupsSocket: backups?.socket,
-      diskAddress: disk?.address,
+      disk: disk ?? undefined,
       roles: PROCESSES > 1 ? ['objects', 'edge'] : ['both'],
       bundle: await bundleOf(entry),
       document: prepared,

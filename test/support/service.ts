@@ -30,7 +30,7 @@ const configOf = (originPort: number, version: string) => ({
   ],
 });
 
-/** The origin holds requests below `/held`. Everything is removed when the test ends. */
+/** The origin holds requests below `/held`, and corks such handshakes. Everything is removed when the test ends. */
 export async function startService({ onTestFinished }: TestContext, input: Partial<RunInput> = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-service-'));
   const held: ServerResponse[] = [];
@@ -40,10 +40,11 @@ export async function startService({ onTestFinished }: TestContext, input: Parti
     else response.end('origin');
   }).listen(0, HOST);
   const upgraded: Socket[] = [];
-  origin.on('upgrade', ({ headers }, socket: Socket) => {
+  origin.on('upgrade', ({ url, headers }, socket: Socket) => {
     const key = `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
     const accept = createHash('sha1').update(key).digest('base64');
     upgraded.push(socket.on('error', () => {}));
+    if (url?.startsWith('/held')) socket.cork();
     socket.write(`HTTP/1.1 101 OK\r\n${UPGRADE}Sec-WebSocket-Accept: ${accept}\r\n\r\n`);
   });
   await once(origin, 'listening');
@@ -128,15 +129,16 @@ export async function openConnection(port: number, text: string) {
 }
 
 /** A WebSocket that sends nothing. `frames` has one character for each byte after the handshake. */
-export async function openWebSocket(port: number) {
+export async function openWebSocket(port: number, path = '/ws') {
   const key = `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n`;
   const { socket, received } = await openConnection(
     port,
-    `GET /ws HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}\r\n`,
+    `GET ${path} HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}\r\n`,
   );
   socket.setEncoding('latin1');
-  await waitUntil(() => received().startsWith('HTTP/1.1 101'));
-  return { frames: () => received().replace(/^.*?\r\n\r\n/s, '') };
+  await waitUntil(() => received().includes('\r\n\r\n'));
+  if (!received().startsWith('HTTP/1.1 101')) throw new Error(received());
+  return { socket, frames: () => received().replace(/^.*?\r\n\r\n/s, '') };
 }
 
 /** Whether a new connection ends without a response. Does not resolve while it waits in the accept queue. */

@@ -67,12 +67,14 @@ export function runStart(input: RunInput): StartCommand {
       void ended.then((value) => {
         status = value;
       });
-      await waitUntil(() => status !== undefined || out.includes('Ctrl-C'), {
+      // It goes to stderr if the access log has stdout.
+      const greeting = () => [out, err].find((text) => text.includes('Ctrl-C')) ?? '';
+      await waitUntil(() => status !== undefined || greeting(), {
         what: 'the start command prints its URLs',
       });
       if (status !== undefined) throw new Error(`The start command ended with ${status}: ${err}`);
-      const url = /edge +(\S+)/.exec(out)?.[1] ?? '';
-      return { url, token: /admin token +(\S+)/.exec(out)?.[1] ?? '' };
+      const url = /edge +(\S+)/.exec(greeting())?.[1] ?? '';
+      return { url, token: /admin token +(\S+)/.exec(greeting())?.[1] ?? '' };
     },
     signalGroup(signal) {
       try {

@@ -61,7 +61,7 @@ export default {
     return (await internalNewHttpClient(socket)).fetch('http://echo/', request);
   },
 
-  async connect(socket: Socket): Promise<void> {
+  async connect(socket: Socket, _: Env, executionCtx: ExecutionContext): Promise<void> {
     const writer = socket.writable.getWriter();
     let text = '';
     for await (const piece of socket.readable.values({ preventCancel: true }) as AsyncIterable<Uint8Array>) {
@@ -72,8 +72,11 @@ export default {
       await writer.write(bytesOf(response));
       break;
     }
-    if (text.startsWith(RELAY)) await relay(JSON.parse(decodeURIComponent(text)), socket.readable, writer);
-    else await writer.close();
+    if (!text.startsWith(RELAY)) return writer.close();
+    const relayed = relay(JSON.parse(decodeURIComponent(text)), socket.readable, writer);
+    // The runtime cancels this request when the WebSocket has closed, which would leave it in `onDrain` for ever.
+    executionCtx.waitUntil(relayed);
+    await relayed;
   },
 };
 
@@ -158,17 +161,16 @@ async function relay(
     }
   };
   // A promise, because its continuation runs in this request, which alone may touch its sockets.
-  let wake = () => {};
-  const drained = new Promise<void>((resolve) => {
-    wake = resolve;
-    if (isDraining) wake();
-  }).then(() => {
+  const draining = Promise.withResolvers<void>();
+  // Until the upgrade it is an ordinary request, which a drain lets finish.
+  const drained = Promise.all([frames.upgraded.promise, draining.promise]).then(() => {
     closeIfDraining();
     return scheduler.wait(CLOSE_TIMEOUT_MS);
   });
-  onDrain.add(wake);
+  if (isDraining) draining.resolve();
+  onDrain.add(draining.resolve);
   await Promise.race([download(), fromClient.pipeTo(backend.writable), drained]).catch(() => {});
-  onDrain.delete(wake);
+  onDrain.delete(draining.resolve);
 }
 
 /** Follows a handshake's response and the frames after it (RFC 6455 §5.2), to find where another frame may be put. */
@@ -177,6 +179,7 @@ class FrameBoundaries {
   #response: string | null = '';
   #head: number[] = [];
   #payloadLeft = 0;
+  readonly upgraded = Promise.withResolvers<void>();
 
   get isAtBoundary(): boolean {
     return this.#response === null && this.#head.length === 0 && this.#payloadLeft === 0;
@@ -197,8 +200,9 @@ class FrameBoundaries {
     if (this.#response !== null) {
       this.#response += String.fromCharCode(byte);
       if (byte !== 10 || !/\n\r?\n$/.test(this.#response.slice(-3))) return;
-      // Any other response has no frames.
-      if (!/^\S+ 101/.test(this.#response)) this.#payloadLeft = Number.POSITIVE_INFINITY;
+      // A response other than 101 has no frames.
+      if (/^\S+ 101/.test(this.#response)) this.upgraded.resolve();
+      else this.#payloadLeft = Number.POSITIVE_INFINITY;
       this.#response = null;
       return;
     }

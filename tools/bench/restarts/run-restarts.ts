@@ -103,11 +103,12 @@ async function visitDuring(
     (n) => fetchPage(`${url}/download/${n}`),
   );
   const sockets = [];
+  const unopened: unknown[] = [];
   try {
     for (let n = 1; n <= restarts; n++) {
       // One that does not open is missing from the count.
       for (let i = 0; i < WEBSOCKETS; i++) {
-        const socket = await openWebSocket(url).catch(() => null);
+        const socket = await openWebSocket(url).catch((error) => void unopened.push(`WebSocket: ${error}`));
         if (socket) sockets.push(socket.on('close', (code) => code === 1012 && toldToReconnect++));
       }
       await pause(BETWEEN_MS);
@@ -129,7 +130,7 @@ async function visitDuring(
     row(`failed downloads, of ${downloaded.count}`, downloaded.errors.length, 'count', '≤', 0),
     row('WebSockets closed with code 1012', toldToReconnect, 'count', '≥', restarts * WEBSOCKETS),
   ].map((one) => ({ ...one, figure: `${name}: ${one.figure}` }));
-  return { numbers, errors: [...errors, ...downloaded.errors] };
+  return { numbers, errors: [...unopened, ...errors, ...downloaded.errors] };
 }
 
 /** The objects get about 20 ms of CPU time in every 8 s: enough not to count as hung. */

@@ -40,7 +40,9 @@ export async function startSite() {
       ws.on('error', () => {}).on('message', (data: Buffer) => ws.send(data)),
     ),
   );
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
+  // The load generator shares this process. When it falls behind, Node's backlog of 511 overflows, and the edge
+  // rightly responds with 502 where it cannot connect.
+  await once(server.listen({ port: 0, host: '127.0.0.1', backlog: 65_535 }).unref(), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return { url, stop: () => server.close().closeAllConnections() };
 }

@@ -95,6 +95,7 @@ it('fail all at once when their process is gone', async () => {
 
 it.for([
   ['bytes', 4, new Uint8Array(WINDOW_BYTES / 4)],
+  ['bytes behind a small view', 4, new Uint8Array(WINDOW_BYTES / 4).subarray(0, 1)],
   ['calls', WINDOW_CALLS, 'small'],
 ] as const)('get a limited number of %s while their process reads none', async ([, fitting, value]) => {
   const received: ObjectCall[] = [];
