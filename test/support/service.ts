@@ -129,11 +129,11 @@ export async function openConnection(port: number, text: string) {
 }
 
 /** A WebSocket that sends nothing. `frames` has one character for each byte after the handshake. */
-export async function openWebSocket(port: number, path = '/ws') {
+export async function openWebSocket(port: number, path = '/ws', headers = '') {
   const key = `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n`;
   const { socket, received } = await openConnection(
     port,
-    `GET ${path} HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}\r\n`,
+    `GET ${path} HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}${headers}\r\n`,
   );
   socket.setEncoding('latin1');
   await waitUntil(() => received().includes('\r\n\r\n'));
