@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { seededRandom } from '../../core/random.ts';
 import { MEASURED_CONFIG, page } from '../../tools/cost/measure/events.ts';
-import { startMeter } from '../../tools/cost/measure/testbed.ts';
+import { startMeter, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import { GRAIN_MS, roundTripMs } from '../../tools/cost/meter/geography.ts';
 import type { WorldRequest, WorldResult, WorldRun } from '../../tools/cost/meter/world-protocol.ts';
 
@@ -57,6 +57,65 @@ describe('40 busy isolates', () => {
   });
 });
 
+describe('ten isolates that have shared a renewal', () => {
+  const ISOLATES = Array.from({ length: 10 }, (_, isolate) => isolate);
+  const centers = ISOLATES.map(() => SYDNEY);
+  const get = (url: string) => ({ method: 'GET' as const, url });
+  const hits = (isolate: number, target: number, fromMs: number, untilMs: number, everyMs = 200) =>
+    Array.from(
+      { length: (untilMs - fromMs) / everyMs },
+      (_, n): WorldRequest => [fromMs + everyMs * n + (everyMs / 10) * isolate, isolate, target, 0],
+    );
+  const warmUp: WorldRequest[] = [
+    [0, 0, 0, 0],
+    [0, 0, 1, 0],
+    ...ISOLATES.flatMap((n) => [...hits(n, 0, 2_000, 10_000), ...hits(n, 1, 2_000, 4_000, 1_000)]),
+  ];
+
+  it('do not go to the origin one after the other when a page becomes private', async () => {
+    const { answers } = await play({
+      centers,
+      targets: [page('/cached/a', 3_600), `${page('/cached/b', 11)}&takesMs=200&privateFrom=5000`].map(get),
+      visits: [...warmUp, ...ISOLATES.flatMap((n) => hits(n, 1, 10_000, 18_000, 1_000))],
+      fromMs: 12_100,
+      untilMs: 18_000,
+    });
+    const waits = answers.map(([, waitMs]) => waitMs);
+    expect(answers.filter(([outcome]) => outcome !== 'passed')).toEqual([]);
+    expect(Math.max(...waits)).toBeLessThan(3_700);
+  });
+
+  it('learn from a neighbor what was purged while they were idle, and keep their other copies', async () => {
+    const [kept, purged] = [page('/cached/a', 3_600), page('/cached/b', 3_600)];
+    const purge = {
+      method: 'POST' as const,
+      url: 'http://shop.test/_roundel/v1/purge',
+      headers: { authorization: `Bearer ${TOKEN}` },
+      body: JSON.stringify({ urls: [purged] }),
+    };
+    const { answers } = await play(
+      {
+        centers,
+        targets: [get(kept), get(purged), purge],
+        visits: [
+          ...warmUp,
+          [10_500, 0, 2, 0],
+          ...hits(0, 0, 10_000, 22_000),
+          [22_000, 1, 0, 0],
+          [22_100, 1, 1, 0],
+        ],
+        fromMs: 22_000,
+        untilMs: 24_000,
+      },
+      { ...MEASURED_CONFIG, staleness: { configMs: 60_000 } },
+    );
+    expect(answers.map(([outcome, waitMs]) => [outcome, waitMs >= roundTripMs('oc', 'wnam')])).toEqual([
+      ['hit', false],
+      ['passed', true],
+    ]);
+  });
+});
+
 describe('a quiet data center', () => {
   const visitsAt = (isolates: number, ...times: number[]): Omit<WorldRun, 'seed'> => ({
     centers: Array.from({ length: isolates }, () => SYDNEY),
@@ -74,6 +133,21 @@ describe('a quiet data center', () => {
       (await play(run, config)).answers.map(([, waitMs]) => waitMs >= roundTripMs('oc', 'wnam'));
     expect(await waits(KEEP_WARM)).toEqual([false, false, true]);
     expect(await waits()).toEqual([true, true, true]);
+  });
+
+  it('is kept warm for each cache shard that it has used', async () => {
+    const targets = [...'abcdef'].map((name) => ({
+      method: 'GET' as const,
+      url: page(`/cached/${name}`, 3_600),
+    }));
+    const visits = [0, 2_000, 15_000].flatMap((atMs) =>
+      targets.map((_, target): WorldRequest => [atMs, 0, target, 0]),
+    );
+    const { answers } = await play(
+      { ...visitsAt(1, 15_000), targets, visits },
+      { ...KEEP_WARM, shards: { cache: { count: 2 } } },
+    );
+    expect(answers).toEqual(targets.map(() => ['hit', 0]));
   });
 
   it('is kept warm by one call at a time, however many isolates it has', async () => {

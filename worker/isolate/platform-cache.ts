@@ -93,12 +93,9 @@ export class PlatformCache {
     return this.#isAvailable;
   }
 
-  /**
-   * Null if there is no copy, or the cache does not respond promptly. `variant` names a further entry of the key. Never
-   * rejects.
-   */
+  /** Null if there is no copy, or the cache is slow. `variant` names a further entry of the key. Never rejects. */
   find(key: string, variant = ''): Promise<PlatformCopy | null> {
-    return this.#lookups.run(key + variant, async () => {
+    return this.#lookups.run(variant + key, async () => {
       const name = await nameOf(key, this.#deps.prefix, variant);
       if (!this.#isAvailable || name === null) return null;
       const found = await within(
@@ -115,8 +112,8 @@ export class PlatformCache {
 
   /** Stores a copy. Does nothing while another request stores the same key. Never rejects. */
   async keep(key: string, copy: PlatformCopy, variant = ''): Promise<void> {
-    if (!this.#isAvailable || this.#puts.isInFlight(key + variant)) return;
-    await this.#puts.run(key + variant, async () => {
+    if (!this.#isAvailable || this.#puts.isInFlight(variant + key)) return;
+    await this.#puts.run(variant + key, async () => {
       const name = await nameOf(key, this.#deps.prefix, variant);
       if (name === null) return;
       const headers = { 'cache-control': `max-age=${KEEP_SECONDS}` };
@@ -158,7 +155,7 @@ export class PlatformCache {
 
   /** The text that an isolate of this data center has left about the key, or null. Never rejects. */
   findNotice(key: string, topic: NoticeTopic, variant = ''): Promise<string | null> {
-    return this.#notices.run(`${topic} ${key}${variant}`, async () => {
+    return this.#notices.run(`${topic} ${variant}${key}`, async () => {
       const name = await nameOf(key, this.#deps.prefix, variant);
       const read = async (cache: RuntimeCache) => (await cache.match(`${name}/${topic}`))?.text() ?? null;
       return name === null ? null : within(this.#orNull(read), LOOKUP_TIMEOUT_MS);
@@ -217,8 +214,9 @@ function urlAt(key: string, path: string): string | null {
   return URL.canParse(url) ? `https://${new URL(url).hostname}${path}` : null;
 }
 
+/** The variant comes first, since a client chooses how the key ends. */
 async function nameOf(key: string, prefix: string, variant: string): Promise<string | null> {
-  return urlAt(key, `${prefix}/copies/${await sha256Hex(key + variant)}`);
+  return urlAt(key, `${prefix}/copies/${await sha256Hex(variant + key)}`);
 }
 
 /** The length of the head (4 bytes, big-endian), the head as JSON, and the body. */

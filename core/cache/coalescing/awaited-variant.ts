@@ -17,8 +17,9 @@ export interface AwaitedVariant {
   /** Header names in the Vary of the stale response; none if nothing is stored. */
   readonly vary: readonly string[];
   readonly id: string;
-  /** In a notice: the isolate that has claimed the lookup for its data center. */
+  /** A notice names the isolate that has claimed the lookup for its data center, or the fetch that one waits for. */
   readonly claimant?: string;
+  readonly fetchId?: string;
 }
 
 export function variantAwaitedBy(request: WaitingRequest, vary: readonly string[]): AwaitedVariant {
@@ -33,9 +34,9 @@ export function awaitsSame(request: WaitingRequest, { vary, id }: AwaitedVariant
 /** Returns null unless the text is an `AwaitedVariant` serialized with `JSON.stringify`. */
 export function readAwaitedVariant(text: string): AwaitedVariant | null {
   try {
-    const { vary, id, claimant } = JSON.parse(text);
+    const { vary, id, claimant, fetchId } = JSON.parse(text);
     const isValid = typeof id === 'string' && vary.every((name: unknown) => typeof name === 'string');
-    return isValid ? { vary, id, ...(typeof claimant === 'string' && { claimant }) } : null;
+    return isValid ? { vary, id, claimant, fetchId } : null;
   } catch {
     return null;
   }

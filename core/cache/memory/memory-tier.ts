@@ -51,12 +51,12 @@ const STALE_LOOKUP_INTERVAL_MS = 1_000;
 /** Beyond this many keys the table is cleared, which costs one lookup per key. */
 const STALE_LOOKUP_KEYS_MAX = 1_024;
 const LAPSED_KEYS_MAX = 256;
+const LAPSE_MS = 1_000;
 
 export class MemoryTier extends ReplyCache<MemoryEntry> {
   /** When a request last went to the shard for a stale response. */
   readonly #staleLookupAt = new Map<string, number>();
-
-  readonly #lapsedVary = new LruMap<string, readonly string[]>(LAPSED_KEYS_MAX);
+  readonly #lapses = new LruMap<string, { vary: string[]; requestedAt: number; at: number }>(LAPSED_KEYS_MAX);
 
   /** With a `bytesMax` of 0, nothing is cached. */
   constructor(bytesMax: number) {
@@ -93,16 +93,15 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     this.#staleLookupAt.delete(key);
   }
 
-  /**
-   * The header names in the Vary of a response that was in memory and has ceased to serve requests. Other isolates
-   * probably miss it at the same moment.
-   */
-  lapsedVary(key: string): readonly string[] | undefined {
-    return this.#lapsedVary.peek(key);
+  /** The names in the Vary of a response that has just ceased to serve requests, probably in other isolates too. */
+  lapsedVary(key: string, nowMs: number): readonly string[] | undefined {
+    const lapse = this.#lapses.peek(key);
+    return lapse && nowMs - lapse.at < LAPSE_MS ? lapse.vary : undefined;
   }
 
-  protected override onLapse(key: string, [held]: readonly MemoryEntry[]): void {
-    this.#lapsedVary.set(key, held?.stored.vary.map(([name]) => name) ?? []);
+  protected override onLapse(key: string, { stored, requestedAt }: MemoryEntry, at: number): void {
+    if (this.#lapses.peek(key)?.requestedAt !== requestedAt)
+      this.#lapses.set(key, { vary: stored.vary.map(([name]) => name), requestedAt, at });
   }
 
   #choose(
@@ -120,9 +119,10 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     const keyed = { method, fields, keyParts, isAlias, fallback };
     const { decision, index } = decideReuse(keyed, stored, nowMs, policy);
     const held = index === null ? undefined : usable[index];
-    if (held !== undefined && decision.type === 'hit' && decision.refresh === isStale)
+    if (held === undefined) return null;
+    if (decision.type === 'hit' && decision.refresh === isStale)
       return { held, ttlSeconds: decision.ttlSeconds };
-    this.onLapse(key, usable);
+    this.onLapse(key, held, nowMs);
     return null;
   }
 }

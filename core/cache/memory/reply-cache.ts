@@ -82,15 +82,16 @@ export class ReplyCache<H extends CachedReply> {
     const known = this.#entries.get(key);
     if (known === undefined) return [];
     const isUsable = (held: H) => mayBeUsed(held, nowMs);
-    if (known.every(isUsable)) return known;
-    this.onLapse(key, known);
+    const lapsed = known.find((held) => !isUsable(held));
+    if (lapsed === undefined) return known;
+    this.onLapse(key, lapsed, nowMs);
     // Keep them while a later reply from their group may still renew one.
     if (!known.some((held) => isWorthKeeping(held, nowMs))) this.#entries.delete(key);
     return known.filter(isUsable);
   }
 
-  /** Called when a lookup finds that some of the key's replies may not be used. */
-  protected onLapse(_key: string, _replies: readonly H[]): void {}
+  /** Called when a lookup finds that one of the key's replies may not be used. */
+  protected onLapse(_key: string, _reply: H, _nowMs: number): void {}
 
   /** Caches a reply, unless it is unusable or was requested before the last invalidation. */
   store(key: string, held: H, nowMs: number): void {

@@ -3,6 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MEASURED_CONFIG, page } from '../../../tools/cost/measure/events.ts';
 import { startMeter } from '../../../tools/cost/measure/testbed.ts';
+import { roundTripMs } from '../../../tools/cost/meter/geography.ts';
 import type { WorldRequest, WorldResult, WorldRun } from '../../../tools/cost/meter/world-protocol.ts';
 
 const [HOME, SYDNEY, JOHANNESBURG] = [0, 8, 11];
@@ -128,7 +129,10 @@ describe('busy isolates whose copies go stale within stale-while-revalidate', ()
     const result = await play([`${page('/cached/a', 7)}&takesMs=1000`], run, config);
     const responses = result.answers.filter((_, i) => (requests[i]?.[0] ?? 0) >= run.fromMs);
     expect(responses.filter(([outcome]) => outcome !== 'hit')).toEqual([]);
-    expect(responses.filter(([, waitMs]) => waitMs > 0).length).toBeLessThanOrEqual(3);
+    // The others wait only for the data center's cache.
+    const calls = responses.filter(([, waitMs]) => waitMs >= roundTripMs('oc', 'wnam'));
+    expect(calls.length).toBeGreaterThan(0);
+    expect(calls.length).toBeLessThanOrEqual(3);
     // The fill.
     expect(callsOf(result, 'gathered')).toBe(1);
   });

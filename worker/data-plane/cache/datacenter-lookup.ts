@@ -90,11 +90,9 @@ export function storeInDatacenter(
 }
 
 /** The names in the Vary of a response that other isolates of the data center probably miss at the same moment. */
-export function contestedVary(
-  { edge, snapshot }: RequestContext,
-  key: string,
-): readonly string[] | undefined {
+export function contestedVary(ctx: RequestContext, key: string): readonly string[] | undefined {
+  const { edge, snapshot } = ctx;
   return edge.refreshAhead.hasNeighbors(edge.now())
-    ? edge.memory(snapshot.config.l1.bytesMax).lapsedVary(key)
+    ? edge.memory(snapshot.config.l1.bytesMax).lapsedVary(key, edge.now())
     : undefined;
 }

@@ -17,7 +17,7 @@ import {
 import { type FlightWaiter, noticePauseMs } from '../../../core/cache/coalescing/flight-waiter.ts';
 import { allowsCopies } from '../../../core/replication/client/read-level.ts';
 import { HOLD_MS } from '../../../core/replication/reads/held-lookups.ts';
-import type { FillToken } from '../../../core/replication/state/commands.ts';
+import { type FillToken, fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { winsElection } from '../../../runtime/election.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
@@ -33,8 +33,8 @@ const HEARTBEAT_MS = 50;
 const NOTICE_SECONDS = HOLD_MS / 1_000 + 1;
 /** The notice stays this much longer than the hold, so that the copy is there first. */
 const COPY_WRITE_MS = 50;
-/** The first winner may get the lease and the second the copy. If there is still none, the response cannot be shared. */
-const ELECTIONS_MAX = 3;
+/** Enough for one winner to get the lease and a second to wait for it. More would go to the origin one after the other. */
+const CLAIMS_MS = 1_000;
 
 export type RemoteWaitResult =
   | { readonly type: 'looked-up'; readonly lookup: Lookup; readonly sentAt: number }
@@ -57,7 +57,6 @@ export class RemoteFetch {
   readonly #contested: AwaitedVariant | null;
   /** The name of its notice. A response without Vary has that of its key. */
   readonly #noticeName: string;
-  #elections = 0;
   #hasClaim = false;
   /** After a held lookup has failed, the request polls instead, which fails over to another replica. */
   #mayHold = true;
@@ -77,10 +76,7 @@ export class RemoteFetch {
     return this.#token !== null || this.#notice === 'same-variant';
   }
 
-  /**
-   * Records a shard's reply that another request is fetching. `variant` is null if other requests must query the shard
-   * themselves.
-   */
+  /** Records a shard's reply that another request is fetching. Without a `variant`, others must query the shard too. */
   recordReply({ takenBy = null, holdsLookups = false }: Lookup, variant: AwaitedVariant | null): void {
     this.#token = holdsLookups && this.#mayHold ? takenBy : null;
     this.#variant = variant;
@@ -92,22 +88,26 @@ export class RemoteFetch {
    * same and could use its copy. With `mayClaim`, null means that this request calls the shard for the others.
    */
   async findVariantAwaitedInDatacenter(mayClaim = false): Promise<AwaitedVariant | null> {
-    const { edge, snapshot } = this.#ctx;
-    const { key } = this.#keyed;
+    const { edge, snapshot, startedAt } = this.#ctx;
     this.#notice = 'none';
     if (!this.#sharesCopies() || noticePauseMs(this.#polls) === null) return null;
-    const { groupId } = groupOfKey(snapshot.shardMap, key);
+    const { groupId } = groupOfKey(snapshot.shardMap, this.#keyed.key);
     // Isolates with little traffic are too few to matter, and skip the check.
     if (!edge.refreshAhead.isInUse(groupId, edge.now()) || !edge.copyFreshness.mayShare(groupId, edge.now()))
       return null;
-    const variant = (await this.#readNotice()) ?? (mayClaim ? await this.#elect() : null);
+    const heedsClaims = edge.now() - startedAt < CLAIMS_MS;
+    const variant = (await this.#readNotice()) ?? (mayClaim && heedsClaims ? await this.#elect() : null);
     // The requests of the isolate that has won wait for each other as usual.
     if (variant === null || variant.claimant === edge.isolateId) return null;
+    // After a fetch that left no copy, the shard's reply decides whether to wait for another.
+    if (variant.claimant ? !heedsClaims : this.#waiter.hasWaitedForAnother(variant.fetchId ?? null))
+      return null;
     if (!awaitsSame(this.#request(), variant)) {
       // Notices of two variants must not replace each other in turns.
       this.#variant = null;
       return null;
     }
+    this.#waiter.recordFetch(variant.fetchId ?? null);
     this.#notice = 'same-variant';
     return variant;
   }
@@ -120,7 +120,7 @@ export class RemoteFetch {
   /** Returns the variant if another isolate has won. */
   async #elect(): Promise<AwaitedVariant | null> {
     const variant = this.#contested;
-    if (variant === null || this.#elections++ >= ELECTIONS_MAX) return null;
+    if (variant === null) return null;
     const { isolateId, now } = this.#ctx.edge;
     const ballot = {
       claim: (claimant: string) => this.#leaveNotice(JSON.stringify({ ...variant, claimant }), 1),
@@ -137,13 +137,8 @@ export class RemoteFetch {
   }
 
   #leaveNotice(text: string, seconds: number): Promise<void> {
-    return this.#ctx.edge.platformCache.leaveNotice(
-      this.#keyed.key,
-      'awaited',
-      text,
-      seconds,
-      this.#noticeName,
-    );
+    const { platformCache } = this.#ctx.edge;
+    return platformCache.leaveNotice(this.#keyed.key, 'awaited', text, seconds, this.#noticeName);
   }
 
   async #clearNotice(): Promise<void> {
@@ -174,7 +169,7 @@ export class RemoteFetch {
     const sentAt = edge.now();
     const holding = edge.shards.cache.awaitFill(snapshot.shardMap, options, token);
     if (this.#variant !== null && this.#sharesCopies()) {
-      executionCtx.waitUntil(this.#publishNotice(this.#variant, holding));
+      executionCtx.waitUntil(this.#publishNotice({ ...this.#variant, fetchId: fetchIdOf(token) }, holding));
     }
     const held = await this.#withHeartbeat(holding);
     if (held?.type === 'fetching') return NOTHING;
@@ -203,7 +198,6 @@ export class RemoteFetch {
   }
 
   #sharesCopies(): boolean {
-    const { edge, route } = this.#ctx;
-    return edge.platformCache.isAvailable && allowsCopies(route.cache.consistency);
+    return this.#ctx.edge.platformCache.isAvailable && allowsCopies(this.#ctx.route.cache.consistency);
   }
 }

@@ -56,6 +56,26 @@ describe('the memory of an isolate', () => {
     expect(tier.bytes).toBe(0);
   });
 
+  it('reports the Vary of an expired response for a second, and not because another variant is missing', () => {
+    const tier = new MemoryTier(100_000);
+    const store = (sentAt: number) => {
+      const fields: Fields = [
+        ['cache-control', 'max-age=1'],
+        ['vary', 'cookie'],
+      ];
+      tier.store('k', held(fields, { sentAt }), sentAt);
+    };
+    const lapsedAfter = (ms: number, request = get()) => {
+      find(tier, NOW + ms, request);
+      return tier.lapsedVary('k', NOW + ms);
+    };
+    store(NOW);
+    expect(lapsedAfter(0, get(['cookie', 'a=b']))).toBeUndefined();
+    expect([1_000, 1_999, 2_000].map((ms) => lapsedAfter(ms))).toEqual([['cookie'], ['cookie'], undefined]);
+    store(NOW + 2_000);
+    expect(lapsedAfter(3_000)).toEqual(['cookie']);
+  });
+
   it('serves beyond the bound while its group reports no change and the response is fresh', () => {
     const tier = new MemoryTier(100_000);
     let renewedUntil = 0;
