@@ -1,15 +1,10 @@
 // `roundel alerts test`: sends a test alert, and prints each receiver's response.
-import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { table } from './tables.ts';
 
 /** Whether every receiver accepted it. */
-export async function testAlerts(
-  api: ApiClient,
-  output: Output,
-  index: string | undefined,
-): Promise<boolean> {
+export async function testAlerts({ api, output }: Cli, index: string | undefined): Promise<boolean> {
   if (index !== undefined && !/^\d{1,3}$/.test(index))
     throw new StartError('Cannot send a test alert: name the receiver by its index in `alerts`, such as 0');
   const tested = await api.testAlerts(index === undefined ? undefined : Number(index));

@@ -4,10 +4,10 @@ import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
 import { jsonEquals } from '../../core/config/schema/json.ts';
 import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import { type ApiClient, ApiError, type BackendAction } from '../../worker/api/client.ts';
+import { ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { faultLines, ifVersion, previewText, throwRefusal } from './config.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, type Output, show } from './inspect.ts';
 
 export interface BackendFlags {
   readonly weight?: number;
@@ -29,12 +29,7 @@ function backendNamed(name: string, verb: string) {
   return { pool, id, path: `/v1/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}` };
 }
 
-export async function setBackend(
-  api: ApiClient,
-  output: Output,
-  name: string,
-  action: BackendAction,
-): Promise<void> {
+export async function setBackend({ api, output }: Cli, name: string, action: BackendAction): Promise<void> {
   const { pool, id } = backendNamed(name, action);
   const effect = {
     drain: 'gets no new requests except those of sticky sessions',
@@ -56,8 +51,7 @@ function isSameUrl(one: string, other: string): boolean {
 
 /** The API's PUT also replaces, so it is sent on condition that the version without this id is still current. */
 export async function addBackend(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   [name, url]: readonly [string, string],
   { weight, priority, region, hostHeader, tlsServerName, dryRun }: BackendFlags,
 ): Promise<void> {
@@ -89,12 +83,7 @@ export async function addBackend(
   }
 }
 
-export async function removeBackend(
-  api: ApiClient,
-  output: Output,
-  name: string,
-  dryRun = false,
-): Promise<void> {
+export async function removeBackend({ api, output }: Cli, name: string, dryRun = false): Promise<void> {
   const { path } = backendNamed(name, 'remove');
   const what = `Cannot remove ${plain(name)}`;
   const result = await api

@@ -44,32 +44,29 @@ command(
   program,
   'status',
   'Lists current problems and their remedies. Exit status 1 if one is an error.',
-  async (api, output) => (await inspection()).showStatus(api, output),
+  async (cli) => (await inspection()).showStatus(cli),
 );
 command<{ timeout: number }>(
   program,
   'verify',
   'Checks that a deployment works, without changing its configuration or data. Exit status 1 if a check fails.',
-  async (api, output, { timeout }) => (await import('./verify.ts')).verify(api, output, timeout),
+  async (cli, { timeout }) => (await import('./verify.ts')).verify(cli, timeout),
   (cmd) => cmd.option('--timeout <seconds>', 'time limit of the checks', positiveInteger, 75),
 );
-command(program, 'health', 'Shows the health of every backend.', async (api, output) =>
-  (await inspection()).showHealth(api, output),
+command(program, 'health', 'Shows the health of every backend.', async (cli) =>
+  (await inspection()).showHealth(cli),
 );
 
 const shards = program.command('shards').description('Lists, resizes or resets the shards.');
 const resizing = () => import('./resize.ts');
-command(
-  shards,
-  'list',
-  'Lists every replica with its role and replication lag. The default.',
-  async (api, output) => (await inspection()).showShards(api, output),
+command(shards, 'list', 'Lists every replica with its role and replication lag. The default.', async (cli) =>
+  (await inspection()).showShards(cli),
 );
 command<ResizeFlags>(
   shards,
   'resize',
   'Changes shard count, replicas or regions online.',
-  async (api, output, flags) => (await resizing()).resize(api, output, flags),
+  async (cli, flags) => (await resizing()).resize(cli, flags),
   (cmd) =>
     cmd
       .option('--count <n>', 'number of key-value shards', positiveInteger)
@@ -84,22 +81,18 @@ command<ResizeFlags>(
       )
       .option('--dry-run', 'only show what would be copied'),
 );
-command(shards, 'wait', 'Waits for the running shard job, and shows its progress.', async (api, output) =>
-  (await resizing()).waitForJob(api, output),
+command(shards, 'wait', 'Waits for the running shard job, and shows its progress.', async (cli) =>
+  (await resizing()).waitForJob(cli),
 );
-command(
-  shards,
-  'cancel',
-  'Cancels the running shard job, unless the new shards are in use.',
-  async (api, output) => (await resizing()).cancelJob(api, output),
+command(shards, 'cancel', 'Cancels the running shard job, unless the new shards are in use.', async (cli) =>
+  (await resizing()).cancelJob(cli),
 );
 
 command<{ keep?: true; loseData?: true; force?: true }>(
   shards,
   'rebirth <shard>',
   'Disaster recovery: resets a shard that has lost a majority of its replicas.',
-  async (api, output, flags, [shard = '']) =>
-    (await import('./rebirth.ts')).resetShard(api, output, shard, flags),
+  async (cli, flags, [shard = '']) => (await import('./rebirth.ts')).resetShard(cli, shard, flags),
   (cmd) =>
     cmd
       .option('--keep', "keep the surviving replica's data (recommended)")
@@ -111,45 +104,38 @@ const backups = program
   .command('backups')
   .description('Lists, holds or releases the backups that retention must not delete.');
 const heldBackups = () => import('./held-backups.ts');
-command(backups, 'held', 'Lists the held backups.', async (api, output) =>
-  (await heldBackups()).showHeld(api, output),
-);
+command(backups, 'held', 'Lists the held backups.', async (cli) => (await heldBackups()).showHeld(cli));
 command(
   backups,
   'hold <file>',
   'Keeps a scheduled backup until it is released.',
-  async (api, output, _, [file = '']) => (await heldBackups()).hold(api, output, file),
+  async (cli, _, [file = '']) => (await heldBackups()).hold(cli, file),
 );
 command(
   backups,
   'release <file>',
   'Lets retention delete a held backup that you will not restore.',
-  async (api, output, _, [file = '']) => (await heldBackups()).release(api, output, file),
+  async (cli, _, [file = '']) => (await heldBackups()).release(cli, file),
 );
 
 command(
   program,
   'stats',
   'Shows requests, errors and cache hits of the last minute, and latency by backend.',
-  async (api, output) => (await inspection()).showStats(api, output),
+  async (cli) => (await inspection()).showStats(cli),
 );
-command(
-  program,
-  'top',
-  'Repeats stats every two seconds; with --json, one value per line.',
-  async (api, output) => {
-    for (;;) {
-      if (process.stdout.isTTY && !output.json) output.write('\u001b[H\u001b[2J');
-      await (await inspection()).showStats(api, output);
-      await sleep(TOP_EVERY_MS);
-    }
-  },
-);
+command(program, 'top', 'Repeats stats every two seconds; with --json, one value per line.', async (cli) => {
+  for (;;) {
+    if (process.stdout.isTTY && !cli.output.json) cli.output.write('\u001b[H\u001b[2J');
+    await (await inspection()).showStats(cli);
+    await sleep(TOP_EVERY_MS);
+  }
+});
 command<{ limit: number }>(
   program,
   'cache',
   'Lists the most requested URLs and tags of the last 30 to 60 minutes, with their hit ratios, and why responses are not cached.',
-  async (api, output, { limit }) => (await inspection()).showCacheUse(api, output, limit),
+  async (cli, { limit }) => (await inspection()).showCacheUse(cli, limit),
   (cmd) => cmd.option('--limit <n>', 'number of URLs, and of tags', positiveInteger, 20),
 );
 const traffic = () => import('./traffic.ts');
@@ -157,7 +143,7 @@ command<{ minutes: number; limit: number }>(
   program,
   'traffic',
   'Shows errors and latency by route and backend, the URLs that fail or are slow, and the latest failed requests.',
-  async (api, output, flags) => (await traffic()).showTraffic(api, output, flags),
+  async (cli, { minutes, limit }) => (await traffic()).showTraffic(cli, minutes, limit),
   (cmd) =>
     cmd
       .option('--minutes <n>', 'how far to look back, up to 60', positiveInteger, 15)
@@ -167,8 +153,7 @@ command<{ route?: string; status?: string; cache?: string }>(
   program,
   'tail',
   'Prints live requests; with --json, one value per line.',
-  async (api, output, { route, status, cache }) =>
-    (await traffic()).showTail(api, output, { route, status, cache }),
+  async (cli, { route, status, cache }) => (await traffic()).showTail(cli, { route, status, cache }),
   (cmd) =>
     cmd
       .option('--route <id>', 'only requests on this route')
@@ -179,11 +164,9 @@ command<{ limit: number; follow?: boolean; requestId?: string }>(
   program,
   'events',
   'Lists recent events, oldest first.',
-  async (api, output, { limit, follow = false, requestId }) => {
+  async (cli, { limit, follow = false, requestId }) => {
     const { showEvents, showRequest } = await import('./events.ts');
-    return requestId === undefined
-      ? showEvents(api, output, limit, follow)
-      : showRequest(api, output, requestId);
+    return requestId === undefined ? showEvents(cli, limit, follow) : showRequest(cli, requestId);
   },
   (cmd) =>
     cmd
@@ -195,11 +178,11 @@ command<{ method: string; header?: string[]; clientIp?: string }>(
   program,
   'explain <url>',
   'Shows the route, cache decision and backend for a request, without sending it.',
-  async (api, output, { method, header = [], clientIp }, [url = ''], connection) => {
+  async (cli, { method, header = [], clientIp }, [url = ''], connection) => {
     const headers = Object.fromEntries(
       header.map((line) => [line.replace(/:.*/s, ''), line.replace(/^[^:]*:\s*/, '')]),
     );
-    const shown = (await inspection()).showExplanation(api, output, {
+    const shown = (await inspection()).showExplanation(cli, {
       url,
       method,
       headers,
@@ -226,15 +209,14 @@ command<PurgeFlags>(
   'purge [urls...]',
   'Purges cached responses everywhere. Exit status 1 until every shard has confirmed.',
   async (
-    api,
-    output,
+    cli,
     { tag = [], prefix = [], namespace = [], all = false, soft = false, dryRun },
     urls,
     connection,
   ) => {
     const { previewPurge, purge } = await import('./purge.ts');
     const selection = { urls, tags: tag, prefixes: prefix, namespaces: namespace, all, soft };
-    const call = (dryRun ? previewPurge : purge)(api, output, selection);
+    const call = (dryRun ? previewPurge : purge)(cli, selection);
     return suggestingFullUrl<unknown>(call, [...urls, ...prefix], connection);
   },
   (cmd) =>
@@ -253,8 +235,8 @@ for (const [action, description] of [
   ['disable', 'Stops all requests to a backend.'],
   ['enable', 'Puts a drained or disabled backend back into service.'],
 ] as const) {
-  command(program, `${action} <pool/backend>`, description, async (api, output, _, [name = '']) =>
-    (await backends()).setBackend(api, output, name, action),
+  command(program, `${action} <pool/backend>`, description, async (cli, _, [name = '']) =>
+    (await backends()).setBackend(cli, name, action),
   );
 }
 const backend = program.command('backend').description('Adds or removes a backend.');
@@ -263,8 +245,7 @@ command<BackendFlags>(
   backend,
   'add <pool/backend> <url>',
   'Adds a backend to a pool. Fails if its id exists with other settings.',
-  async (api, output, flags, [name = '', url = '']) =>
-    (await backends()).addBackend(api, output, [name, url], flags),
+  async (cli, flags, [name = '', url = '']) => (await backends()).addBackend(cli, [name, url], flags),
   (cmd) =>
     dryRunOption(cmd)
       .option('--weight <n>', 'relative share of the traffic (default: 1)', number)
@@ -277,61 +258,55 @@ command<{ dryRun?: true }>(
   backend,
   'remove <pool/backend>',
   'Removes a backend from its pool.',
-  async (api, output, { dryRun }, [name = '']) => (await backends()).removeBackend(api, output, name, dryRun),
+  async (cli, { dryRun }, [name = '']) => (await backends()).removeBackend(cli, name, dryRun),
   dryRunOption,
 );
 
 const kv = program.command('kv').description('Reads, writes and watches key-value data.');
 const keyValue = () => import('./key-value.ts');
 const prefixOption = (cmd: Command) => cmd.option('--prefix <text>', 'only keys with this prefix', '');
-command(kv, 'get <namespace> <key>', 'Prints a value.', async (api, output, _, [namespace = '', key = '']) =>
-  (await keyValue()).getEntry(api, output, namespace, key),
+command(kv, 'get <namespace> <key>', 'Prints a value.', async (cli, _, [namespace = '', key = '']) =>
+  (await keyValue()).getEntry(cli, namespace, key),
 );
 command<{ ttl?: number }>(
   kv,
   'put <namespace> <key> [value]',
   'Stores a value; without one, standard input.',
-  async (api, output, { ttl }, [namespace = '', key = '', value = null]) =>
-    (await keyValue()).putEntry(api, output, [namespace, key], value, ttl),
+  async (cli, { ttl }, [namespace = '', key = '', value = null]) =>
+    (await keyValue()).putEntry(cli, [namespace, key], value, ttl),
   (cmd) => cmd.option('--ttl <seconds>', 'TTL (default: no expiry)', positiveInteger),
 );
-command(
-  kv,
-  'delete <namespace> <key>',
-  'Deletes a key.',
-  async (api, output, _, [namespace = '', key = '']) =>
-    (await keyValue()).deleteEntry(api, output, namespace, key),
+command(kv, 'delete <namespace> <key>', 'Deletes a key.', async (cli, _, [namespace = '', key = '']) =>
+  (await keyValue()).deleteEntry(cli, namespace, key),
 );
 command<{ prefix: string }>(
   kv,
   'list <namespace>',
   'Lists the keys, sorted.',
-  async (api, output, { prefix }, [namespace = '']) =>
-    (await keyValue()).listKeys(api, output, namespace, prefix),
+  async (cli, { prefix }, [namespace = '']) => (await keyValue()).listKeys(cli, namespace, prefix),
   prefixOption,
 );
 command(
   kv,
   'import <namespace> <file>',
   'Imports the entries of a file for `wrangler kv bulk put`, or from `wrangler kv bulk get`. Safe to run again.',
-  async (api, output, _, [namespace = '', file = '']) =>
-    (await import('./import.ts')).importEntries(api, output, namespace, file),
+  async (cli, _, [namespace = '', file = '']) =>
+    (await import('./import.ts')).importEntries(cli, namespace, file),
 );
-command(kv, 'namespaces', 'Lists the namespaces that have keys.', async (api, output) =>
-  (await keyValue()).listNames(api, output, null),
+command(kv, 'namespaces', 'Lists the namespaces that have keys.', async (cli) =>
+  (await keyValue()).listNames(cli, null),
 );
 command(
   kv,
   'groups <namespace>',
   'Lists the groups of a namespace that have keys.',
-  async (api, output, _, [namespace = '']) => (await keyValue()).listNames(api, output, namespace),
+  async (cli, _, [namespace = '']) => (await keyValue()).listNames(cli, namespace),
 );
 command<{ prefix: string }>(
   kv,
   'watch <namespace>',
   'Prints a line for each change of a key; with --json, one value per line.',
-  async (api, output, { prefix }, [namespace = '']) =>
-    (await keyValue()).watchKeys(api, output, namespace, prefix),
+  async (cli, { prefix }, [namespace = '']) => (await keyValue()).watchKeys(cli, namespace, prefix),
   prefixOption,
 );
 
@@ -345,13 +320,8 @@ command<{ withVersion?: true }>(
   config,
   'get [version]',
   'Prints the current or an earlier configuration, and its version on standard error.',
-  async (api, output, { withVersion = false }, [version]) =>
-    (await configuring()).getConfig(
-      api,
-      output,
-      version === undefined ? version : versionIn(version),
-      withVersion,
-    ),
+  async (cli, { withVersion = false }, [version]) =>
+    (await configuring()).getConfig(cli, version === undefined ? version : versionIn(version), withVersion),
   (cmd) =>
     cmd.option(
       '--with-version',
@@ -362,7 +332,7 @@ command(
   config,
   'check <file>',
   'Validates a file; offline if no edge is named or running. Exit status 1 if it is invalid.',
-  async (api, output, _, [file = '']) => (await configuring()).tryConfig(api, output, file, false),
+  async (cli, _, [file = '']) => (await configuring()).tryConfig(cli, file, false),
   () => {},
   async (output, [file = '']) => (await import('./check-offline.ts')).checkOffline(output, file),
 );
@@ -370,25 +340,24 @@ command(
   config,
   'diff <file>',
   'Shows what a file would change, and how many keys would move to other backends.',
-  async (api, output, _, [file = '']) => (await configuring()).tryConfig(api, output, file, true),
+  async (cli, _, [file = '']) => (await configuring()).tryConfig(cli, file, true),
 );
 command<{ ifVersion?: number }>(
   config,
   'put <file>',
   'Replaces the configuration and prints the changes; - reads standard input.',
-  async (api, output, { ifVersion }, [file = '']) =>
-    (await configuring()).putConfig(api, output, file, ifVersion),
+  async (cli, { ifVersion }, [file = '']) => (await configuring()).putConfig(cli, file, ifVersion),
   ifVersionOption,
 );
-command(config, 'history', 'Lists the versions, newest first.', async (api, output) =>
-  (await configuring()).showHistory(api, output),
+command(config, 'history', 'Lists the versions, newest first.', async (cli) =>
+  (await configuring()).showHistory(cli),
 );
 command<{ ifVersion?: number }>(
   config,
   'rollback <version>',
   'Makes a new version with the content of an earlier one, and prints the changes.',
-  async (api, output, { ifVersion }, [version = '']) =>
-    (await configuring()).rollBack(api, output, versionIn(version), ifVersion),
+  async (cli, { ifVersion }, [version = '']) =>
+    (await configuring()).rollBack(cli, versionIn(version), ifVersion),
   ifVersionOption,
 );
 
@@ -396,8 +365,7 @@ command<{ consistency: string }>(
   program,
   'export <file>',
   'Saves all key-value data and the configuration, secrets included. A name ending in .gz is compressed.',
-  async (api, output, { consistency }, [file = '']) =>
-    (await import('./export.ts')).exportTo(api, output, file, consistency),
+  async (cli, { consistency }, [file = '']) => (await import('./export.ts')).exportTo(cli, file, consistency),
   (cmd) =>
     cmd.addOption(
       new Option('--consistency <level>', 'any: from whichever replica responds, also without a majority')
@@ -409,8 +377,7 @@ command<RestoreFlags>(
   program,
   'restore <file>',
   'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
-  async (api, output, flags, [file = '']) =>
-    (await import('./restore.ts')).restoreFrom(api, output, file, flags),
+  async (cli, flags, [file = '']) => (await import('./restore.ts')).restoreFrom(cli, file, flags),
   (cmd) =>
     cmd
       .option(
@@ -436,14 +403,14 @@ command(
   program.command('alerts').description('Alert webhooks: test.'),
   'test [index]',
   'Sends a test alert to every webhook in `alerts`, or to one. Exit status 1 if one fails.',
-  async (api, output, _, [index]) => (await import('./alerts.ts')).testAlerts(api, output, index),
+  async (cli, _, [index]) => (await import('./alerts.ts')).testAlerts(cli, index),
 );
-command(program, 'metrics', "Prints all metrics in Prometheus's text format.", async (api, output) =>
-  (await import('./raw.ts')).showMetrics(api, output),
+command(program, 'metrics', "Prints all metrics in Prometheus's text format.", async (cli) =>
+  (await import('./raw.ts')).showMetrics(cli),
 );
 command(
   program,
   'api <method> <path> [body]',
   'Calls any endpoint of the admin API: api GET pools/web',
-  async (api, output, _, words) => (await import('./raw.ts')).callApi(api, output, words),
+  async (cli, _, words) => (await import('./raw.ts')).callApi(cli, words),
 );

@@ -14,19 +14,14 @@ import { callersFolder } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, type Output, show } from './inspect.ts';
 import { bundlingProblems } from './project-checks.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 /**
  * Validates the file by a dry run on the server, prints the result, and returns whether it is valid. Changes nothing.
  */
-export async function tryConfig(
-  api: ApiClient,
-  output: Output,
-  file: string,
-  withDiff: boolean,
-): Promise<boolean> {
+export async function tryConfig({ api, output }: Cli, file: string, withDiff: boolean): Promise<boolean> {
   const content = contentOf(file);
   const trial = await api.putConfig(content, { dryRun: true }).catch((error: unknown): DryRun => {
     if (error instanceof ApiError && error.code === 'forbidden') throw needsAdmin(file, output);
@@ -97,8 +92,7 @@ export const ifVersion = (version: number | undefined) =>
   version === undefined ? {} : { headers: { 'if-match': versionTag(version) } };
 
 export async function putConfig(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   file: string,
   expected: number | undefined,
 ): Promise<void> {
@@ -110,8 +104,7 @@ export async function putConfig(
 }
 
 export async function rollBack(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   version: number,
   expected: number | undefined,
 ): Promise<void> {
@@ -174,8 +167,7 @@ export function redactedDiff(
 }
 
 export async function getConfig(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   version: number | undefined,
   withVersion: boolean,
 ): Promise<void> {
@@ -184,7 +176,7 @@ export async function getConfig(
   if (!withVersion && !output.json) process.stderr.write(`Configuration version ${read.version}\n`);
 }
 
-export async function showHistory(api: ApiClient, output: Output): Promise<void> {
+export async function showHistory({ api, output }: Cli): Promise<void> {
   show(output, await api.history(), ({ versions }) =>
     table(
       ['version', 'since', 'by'],

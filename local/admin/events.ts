@@ -3,21 +3,15 @@ import type { ApiEvent } from '../../core/api/telemetry.ts';
 import { definitionOf, detailOf } from '../../core/events/event.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { clockTime } from './tables.ts';
 import { requestText } from './traffic.ts';
 
 const FOLLOW_EVERY_MS = 2_000;
 
 /** Oldest first, so that the newest stands above the prompt. With `follow` it never ends. */
-export async function showEvents(
-  api: ApiClient,
-  output: Output,
-  limit: number,
-  follow: boolean,
-): Promise<void> {
+export async function showEvents({ api, output }: Cli, limit: number, follow: boolean): Promise<void> {
   let last = 0;
   let heldAt = 0;
   for (;;) {
@@ -38,7 +32,7 @@ export async function showEvents(
 const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
   `${clockTime(at, Date.now())}  ${plain(words ?? `${subject}: ${definitionOf(type).when || type}`)}\n`;
 
-export async function showRequest(api: ApiClient, output: Output, requestId: string): Promise<void> {
+export async function showRequest({ api, output }: Cli, requestId: string): Promise<void> {
   const { events, request } = await api.events({ requestId });
   if (events.length === 0 && request === undefined) {
     const why = 'only recent failures are kept, and one may take some seconds to arrive';

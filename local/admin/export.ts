@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { counted, plain } from '../../core/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { ApiError } from '../../worker/api/client.ts';
 import { PartChecker } from '../backup/export-file.ts';
 import { writePrivateFile } from '../backup/private-file.ts';
 import { withRetries } from '../backup/with-retries.ts';
@@ -12,15 +12,10 @@ import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { keyCountText, Progress } from './progress.ts';
 
-export async function exportTo(
-  api: ApiClient,
-  output: Output,
-  file: string,
-  consistency: string,
-): Promise<void> {
+export async function exportTo({ api, output }: Cli, file: string, consistency: string): Promise<void> {
   if (file === '-') throw new StartError('Cannot export to standard output: name a file');
   keepHeapSmall();
   const progress = new Progress();

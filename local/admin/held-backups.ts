@@ -5,17 +5,17 @@ import type { HeldBackups } from '../../core/api/backup.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 
-export async function showHeld(api: ApiClient, output: Output): Promise<void> {
+export async function showHeld({ api, output }: Cli): Promise<void> {
   show(output, await api.heldBackups(), (all) => heldText(all) || 'No backup awaits a restore\n');
 }
 
-export async function hold(api: ApiClient, output: Output, path: string): Promise<void> {
+export async function hold({ api, output }: Cli, path: string): Promise<void> {
   show(output, await api.holdBackup(basename(path)), heldText);
 }
 
-export async function release(api: ApiClient, output: Output, path: string): Promise<void> {
+export async function release({ api, output }: Cli, path: string): Promise<void> {
   const file = basename(path);
   const done = `Released ${plain(file)}; retention can delete it after the next backup\n`;
   show(output, await api.releaseBackup(file), (all) => done + heldText(all));

@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { packWrites } from '../../core/backup/write-batch.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import { sendWrites } from '../backup/send-writes.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { bulkEntries } from '../backup/wrangler-bulk.ts';
@@ -12,24 +11,19 @@ import { keepHeapSmall } from '../support/keep-heap-small.ts';
 import { UnreadableFile } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './inspect.ts';
-import { keyCountText, Progress, thousands } from './progress.ts';
+import { type Cli, show } from './inspect.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
 
 const SHOWN_MAX = 10;
 
-export async function importEntries(
-  api: ApiClient,
-  output: Output,
-  namespace: string,
-  file: string,
-): Promise<void> {
+export async function importEntries({ api, output }: Cli, namespace: string, file: string): Promise<void> {
   keepHeapSmall();
   const path = resolve(callersFolder(), file);
   // A wrong address, token or namespace should not wait for the check of a large file.
   await api.importEntries(namespace, packWrites([]));
   const progress = new Progress();
   const done = { imported: 0, expired: 0, absent: 0 };
-  try {
+  await withFailureMessage('The import is incomplete; run it again to complete it', progress, async () => {
     const entryCount = await check(path, namespace, progress).catch((error: unknown) => {
       if (!(error instanceof UnreadableFile)) throw error;
       throw new StartError(`Cannot import ${file}, nothing was written: ${error.message}`);
@@ -42,12 +36,7 @@ export async function importEntries(
       done.imported += count;
       progress.show(`Importing: ${thousands(done.imported)} of ${keyCountText(entryCount)}`);
     });
-  } catch (error) {
-    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
-    throw new StartError(`The import is incomplete; run it again to complete it: ${plain(error.message)}`);
-  } finally {
-    progress.clear();
-  }
+  });
   show(output, { namespace, ...done }, ({ imported, expired, absent }) => {
     const skipped = [
       ...(expired > 0 ? [`${thousands(expired)} expired`] : []),

@@ -25,19 +25,25 @@ export interface Output extends CliInvocation {
   readonly warn: Warn;
 }
 
+/** What a command works with. */
+export interface Cli {
+  readonly api: ApiClient;
+  readonly output: Output;
+}
+
 /** Prints `value` as JSON or, without `--json`, as the human-readable `text`. */
 export function show<T>({ json, write }: Output, value: T, text: (value: T) => string): void {
   write(json ? `${safeJson(value)}\n` : text(value));
 }
 
 /** Returns false if the status reports an error. */
-export async function showStatus(api: ApiClient, output: Output): Promise<boolean> {
+export async function showStatus({ api, output }: Cli): Promise<boolean> {
   const status = await api.status();
   show(output, status, () => statusText(status, Date.now(), output));
   return status.ok;
 }
 
-export async function showHealth(api: ApiClient, output: Output): Promise<void> {
+export async function showHealth({ api, output }: Cli): Promise<void> {
   const nowMs = Date.now();
   show(output, await api.health(), ({ pools }) => {
     const rows = Object.entries(pools).flatMap(([pool, { backends }]) =>
@@ -58,7 +64,7 @@ export async function showHealth(api: ApiClient, output: Output): Promise<void> 
   });
 }
 
-export async function showShards(api: ApiClient, output: Output): Promise<void> {
+export async function showShards({ api, output }: Cli): Promise<void> {
   show(
     output,
     await api.shardsAndJob(),
@@ -83,7 +89,7 @@ const MINUTE_SECONDS = 60;
 
 const ratio = (part: number, total: number): string => (total === 0 ? '–' : percent(part / total));
 
-export async function showStats(api: ApiClient, output: Output): Promise<void> {
+export async function showStats({ api, output }: Cli): Promise<void> {
   show(output, await api.stats(), statsText);
 }
 
@@ -116,7 +122,7 @@ function statsText({ at, seconds, tens, inFlight }: Stats): string {
   return `${head}\n${table(['last ten seconds', 'requests', 'failed', 'p50 ms', 'p99 ms', 'in flight'], rows)}`;
 }
 
-export async function showCacheUse(api: ApiClient, output: Output, limit: number): Promise<void> {
+export async function showCacheUse({ api, output }: Cli, limit: number): Promise<void> {
   const shares = ({ requests, hits }: Demand) => [requests, percent(hits / requests)];
   const text = (head: string, rows: readonly (readonly (string | number)[])[]) =>
     table([head, 'requests', 'hit ratio'], rows);
@@ -135,7 +141,7 @@ export async function showCacheUse(api: ApiClient, output: Output, limit: number
   });
 }
 
-export async function showExplanation(api: ApiClient, output: Output, request: object): Promise<void> {
+export async function showExplanation({ api, output }: Cli, request: object): Promise<void> {
   show(output, await api.explain(request), explanationText);
 }
 

@@ -11,7 +11,7 @@ import { causeOf } from '../support/named-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { eventsIn } from './event-stream.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { table } from './tables.ts';
 
 /** The delay before a watch that has ended is reopened. */
@@ -23,12 +23,7 @@ const bytesOf = ({ value = '', valueBase64 }: Value): Buffer =>
   valueBase64 === undefined ? Buffer.from(String(value)) : Buffer.from(valueBase64, 'base64');
 
 /** Prints the value byte for byte, but to a terminal only as text that cannot control it. */
-export async function getEntry(
-  api: ApiClient,
-  output: Output,
-  namespace: string,
-  key: string,
-): Promise<void> {
+export async function getEntry({ api, output }: Cli, namespace: string, key: string): Promise<void> {
   const entry = await readEntry(api, namespace, key);
   if (output.json) output.write(`${JSON.stringify({ key, ...entry })}\n`);
   else if (process.stdout.isTTY)
@@ -55,8 +50,7 @@ async function readEntry(
 
 /** `value`: null = standard input. */
 export async function putEntry(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   [namespace, key]: readonly [string, string],
   value: string | null,
   ttl: number | undefined,
@@ -84,12 +78,7 @@ function standardInput() {
   }
 }
 
-export async function deleteEntry(
-  api: ApiClient,
-  output: Output,
-  namespace: string,
-  key: string,
-): Promise<void> {
+export async function deleteEntry({ api, output }: Cli, namespace: string, key: string): Promise<void> {
   refuseDotSegments(namespace, key);
   await api.text(kvPath(namespace, key), { method: 'DELETE' }).catch((error: unknown) => {
     throw error instanceof ApiError && error.code === 'not-found' ? noSuchKey(namespace, key) : error;
@@ -103,19 +92,9 @@ const noSuchKey = (namespace: string, key: string) =>
     `There is no key ${JSON.stringify(key)} in the namespace ${JSON.stringify(namespace)}`,
   );
 
-export async function listKeys(
-  api: ApiClient,
-  output: Output,
-  namespace: string,
-  prefix: string,
-): Promise<void> {
-  const keys: KeyList['keys'][number][] = [];
-  let cursor: string | null = null;
-  do {
-    const page: KeyList = await api.keys(namespace, { limit: 1_000, prefix, cursor });
-    keys.push(...page.keys);
-    ({ cursor } = page);
-  } while (cursor !== null);
+export async function listKeys({ api, output }: Cli, namespace: string, prefix: string): Promise<void> {
+  const pages = await allPages((query) => api.keys(namespace, { ...query, prefix }));
+  const keys = pages.flatMap((page) => page.keys);
   show(output, { keys }, () =>
     table(
       ['key', 'bytes'],
@@ -126,32 +105,29 @@ export async function listKeys(
 
 /** All namespaces or, with `groupsOf`, the key groups of one namespace. */
 export async function allNames(api: ApiClient, groupsOf: string | null): Promise<string[]> {
-  const names: string[] = [];
-  let cursor: string | null = null;
-  do {
-    const query: { limit: number; cursor: string | null } = { limit: 1_000, cursor };
-    const page: NamespaceList | GroupList = await (groupsOf === null
-      ? api.namespaces(query)
-      : api.groups(groupsOf, query));
-    names.push(...('groups' in page ? page.groups : page.namespaces));
-    ({ cursor } = page);
-  } while (cursor !== null);
-  return names;
+  const pages = await allPages<NamespaceList | GroupList>((query) =>
+    groupsOf === null ? api.namespaces(query) : api.groups(groupsOf, query),
+  );
+  return pages.flatMap((page) => ('groups' in page ? page.groups : page.namespaces));
 }
 
-export async function listNames(api: ApiClient, output: Output, groupsOf: string | null): Promise<void> {
+async function allPages<Page extends Pick<KeyList, 'cursor'>>(
+  read: (query: { limit: number; cursor: string | null }) => Promise<Page>,
+): Promise<Page[]> {
+  const pages: Page[] = [];
+  do pages.push(await read({ limit: 1_000, cursor: pages.at(-1)?.cursor ?? null }));
+  while (pages.at(-1)?.cursor !== null);
+  return pages;
+}
+
+export async function listNames({ api, output }: Cli, groupsOf: string | null): Promise<void> {
   const names = await allNames(api, groupsOf);
   const listed = { [groupsOf === null ? 'namespaces' : 'groups']: names };
   output.write(output.json ? `${JSON.stringify(listed)}\n` : names.map((name) => `${name}\n`).join(''));
 }
 
 /** Prints a line for each change. A connection that ends is reopened from the last event, for as long as it takes. */
-export async function watchKeys(
-  api: ApiClient,
-  output: Output,
-  namespace: string,
-  prefix: string,
-): Promise<never> {
+export async function watchKeys({ api, output }: Cli, namespace: string, prefix: string): Promise<never> {
   let state: 'new' | 'open' | 'lost' = 'new';
   for (let lastId = ''; ; await sleep(RECONNECT_MS)) {
     const headers: Record<string, string> = lastId === '' ? {} : { 'last-event-id': lastId };

@@ -1,9 +1,9 @@
 // `roundel purge`: purges cached responses and key-value entries, or previews a purge.
 import type { PurgePreview } from '../../core/api/purge.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { ApiError } from '../../worker/api/client.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, type Output, show } from './inspect.ts';
 
 export interface Selection {
   readonly urls: readonly string[];
@@ -18,7 +18,7 @@ export interface Selection {
 const entries = (count: number): string => `${count} ${count === 1 ? 'entry' : 'entries'}`;
 
 /** Returns whether the purge is complete. */
-export async function purge(api: ApiClient, output: Output, selection: Selection): Promise<boolean> {
+export async function purge({ api, output }: Cli, selection: Selection): Promise<boolean> {
   warnOfWildcards(selection, output);
   try {
     show(output, withWarnings(await api.purge(selection), output), ({ matched, tookMs, shards }) => {
@@ -35,7 +35,7 @@ export async function purge(api: ApiClient, output: Output, selection: Selection
 }
 
 /** Counts what the purge would cover. */
-export async function previewPurge(api: ApiClient, output: Output, selection: Selection): Promise<void> {
+export async function previewPurge({ api, output }: Cli, selection: Selection): Promise<void> {
   warnOfWildcards(selection, output);
   show(output, withWarnings(await api.previewPurge(selection), output), ({ matched }) =>
     matched === null

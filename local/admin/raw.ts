@@ -1,12 +1,11 @@
 // `roundel api` and `roundel metrics`: they print what the edge sends, and with `--json` the same as one JSON value.
-import type { ApiClient } from '../../worker/api/client.ts';
 import { passWarnings } from './connection.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 
-export async function callApi(api: ApiClient, output: Output, words: readonly string[]): Promise<void> {
+export async function callApi({ api, output }: Cli, words: readonly string[]): Promise<void> {
   const [verb = '', given = '', body] = words;
   const method = verb.toUpperCase();
   if (!METHODS.includes(method))
@@ -31,7 +30,7 @@ function parsed(text: string): { readonly value: unknown } | null {
   }
 }
 
-export async function showMetrics(api: ApiClient, output: Output): Promise<void> {
+export async function showMetrics({ api, output }: Cli): Promise<void> {
   const text = await api.metrics();
   show(output, { samples: output.json ? samplesIn(text) : [] }, () => text);
 }

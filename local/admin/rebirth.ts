@@ -1,8 +1,7 @@
 // `roundel shards rebirth`: disaster recovery for a shard that has lost a majority of its replicas. It resets the shard
 // to new replicas, either empty or with the data of a surviving one.
-import type { ApiClient } from '../../worker/api/client.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 
 interface Flags {
   readonly keep?: true;
@@ -11,8 +10,7 @@ interface Flags {
 }
 
 export async function resetShard(
-  api: ApiClient,
-  output: Output,
+  { api, output }: Cli,
   shard: string,
   { keep, loseData, force }: Flags,
 ): Promise<void> {

@@ -3,12 +3,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { JOB_TITLES, jobProgress, resizeSentence } from '../../core/status/job-sentences.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { changedText, faultLines } from './config.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { Progress } from './progress.ts';
 
 export interface ResizeFlags {
@@ -25,7 +24,7 @@ export interface ResizeFlags {
 
 const POLL_MS = 500;
 
-export async function resize(api: ApiClient, output: Output, flags: ResizeFlags): Promise<void> {
+export async function resize({ api, output }: Cli, flags: ResizeFlags): Promise<void> {
   const { count, countMax, cacheCount, cacheReplicas, cacheRegion, warmSeconds } = flags;
   const named = flags.regions?.split(',').map((region) => region.trim());
   if (named?.length === 1 && flags.replicas === undefined) {
@@ -60,7 +59,7 @@ export async function resize(api: ApiClient, output: Output, flags: ResizeFlags)
 const isEmpty = (fields: object): boolean => Object.values(fields).every((value) => value === undefined);
 
 /** Resolves when no job runs. */
-export async function waitForJob(api: ApiClient, output: Output): Promise<void> {
+export async function waitForJob({ api, output }: Cli): Promise<void> {
   const progress = new Progress();
   for (;;) {
     const { job } = await withRetriesAndTimeout((options) => api.shardJob(options), progress.retrying);
@@ -73,7 +72,7 @@ export async function waitForJob(api: ApiClient, output: Output): Promise<void> 
   show(output, { job, layout }, () => `No job is running. The deployment has ${plain(layoutText)}\n`);
 }
 
-export async function cancelJob(api: ApiClient, output: Output): Promise<void> {
+export async function cancelJob({ api, output }: Cli): Promise<void> {
   show(output, await api.cancelShardJob(), ({ job }) =>
     job === null ? 'Cancelled: the shards stay as they are\n' : `Cancelled, and still ${jobProgress(job)}\n`,
   );

@@ -10,8 +10,8 @@ import { exportedWrites } from '../backup/read-export.ts';
 import { sendWrites } from '../backup/send-writes.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { heldBackupsOf } from './held-backups.ts';
-import { keyCountText, Progress, thousands } from './progress.ts';
-import { checkCapacity, type Plan, refusal, withFailureMessage } from './restore-plan.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
+import { checkCapacity, type Plan, refusal } from './restore-plan.ts';
 
 const NAMES_SHOWN_MAX = 20;
 /** How far a file's fencing tokens may be ahead through clock skew alone: those of a minute. */

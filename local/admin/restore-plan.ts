@@ -3,18 +3,13 @@
 import type { RestoreTarget } from '../../core/api/backup.ts';
 import type { EntryAddress } from '../../core/backup/export-lines.ts';
 import { overflowOf } from '../../core/backup/restore-capacity.ts';
-import { plain } from '../../core/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
 import type { VerifiedExport } from '../backup/read-export.ts';
 import type { Survey } from '../backup/survey-export.ts';
-import { UnreadableFile } from '../support/named-file.ts';
 import { StartError } from '../support/start-error.ts';
-import type { Output } from './inspect.ts';
-import { type Progress, thousands } from './progress.ts';
+import type { Cli } from './inspect.ts';
+import { thousands } from './progress.ts';
 
-export interface Plan {
-  readonly api: ApiClient;
-  readonly output: Output;
+export interface Plan extends Cli {
   /** As the user named it. */
   readonly file: string;
   readonly path: string;
@@ -51,23 +46,4 @@ export function checkCapacity(
     file,
     `shard ${shard} would hold ${mebibytes(bytes)}${existing}, and its limit is ${mebibytes(target.shardBytesMax)}. ${remedy}`,
   );
-}
-
-/**
- * Runs `step`. If it fails, the message starts with `state`, which tells the user in what state that leaves the
- * deployment.
- */
-export async function withFailureMessage<Result>(
-  state: string,
-  progress: Progress,
-  step: () => Promise<Result>,
-): Promise<Result> {
-  try {
-    return await step();
-  } catch (error) {
-    if (!(error instanceof ApiError || error instanceof UnreadableFile)) throw error;
-    throw new StartError(`${state}: ${plain(error.message)}`);
-  } finally {
-    progress.clear();
-  }
 }

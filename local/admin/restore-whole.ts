@@ -11,8 +11,8 @@ import { sendWrites } from '../backup/send-writes.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
 import { faultLines, redactedDiff } from './config.ts';
-import { keyCountText, Progress, thousands } from './progress.ts';
-import { checkCapacity, type Plan, refusal, withFailureMessage } from './restore-plan.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
+import { checkCapacity, type Plan, refusal } from './restore-plan.ts';
 
 /** Throws unless all of the file can be restored. Returns how `config` would change the configuration. */
 export async function checkWhole(

@@ -14,7 +14,7 @@ import { callersFolder } from '../support/repository.ts';
 import { diffText } from './config.ts';
 import { Failure } from './failure.ts';
 import { restoreAndReleaseHolds } from './held-backups.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, show } from './inspect.ts';
 import { keyCountText, Progress } from './progress.ts';
 import { countExisting } from './restore-counts.ts';
 import { checkNamespaces, checkTarget, restorePart, slotsOfShards } from './restore-part.ts';
@@ -30,12 +30,7 @@ export interface RestoreFlags {
   readonly fence?: number;
 }
 
-export async function restoreFrom(
-  api: ApiClient,
-  output: Output,
-  file: string,
-  flags: RestoreFlags,
-): Promise<void> {
+export async function restoreFrom({ api, output }: Cli, file: string, flags: RestoreFlags): Promise<void> {
   const namespaces = flags.namespace && [...new Set(flags.namespace)];
   const shards = flags.shard && [...new Set(flags.shard)];
   if (namespaces && flags.fence !== undefined)
@@ -54,20 +49,14 @@ export async function restoreFrom(
     reading.catch((error: unknown) => {
       throw error instanceof UnreadableFile ? refusal(file, error.message) : error;
     });
-  const known = {
-    api,
-    output,
-    file,
-    path,
-    verified: await read(verifyExport(path)),
-    target: await targetOf(api),
-  };
+  const verified = await read(verifyExport(path));
+  const known = { api, output, file, path, verified, target: await targetOf(api) };
   const slots = shards && (await slotsOfShards(known, shards));
   const isSelected: Plan['isSelected'] = (key) =>
     slots?.has(slotOfKey(entryKeyOf(key))) ?? namespaces?.includes(key.namespace) ?? true;
-  const survey = await read(surveyExport(path, known.verified, isSelected));
+  const survey = await read(surveyExport(path, verified, isSelected));
   const plan: Plan = { ...known, isSelected, survey, replace: flags.replace ?? false };
-  const { header, end, pairs } = plan.verified;
+  const { header, end, pairs } = verified;
   const config = flags.config && isWhole ? header.config : null;
   if (namespaces) await checkNamespaces(plan, namespaces);
   if (shards && plan.target) await checkTarget(plan, plan.target);

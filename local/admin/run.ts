@@ -1,7 +1,6 @@
 // What all admin commands share: their connection flags, the API's warnings, `--json` and the exit status.
 import { type Command, CommanderError } from 'commander';
 import { visible } from '../../core/text/plain-text.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
@@ -14,7 +13,7 @@ import {
   toFailure,
 } from './connection.ts';
 import { Failure } from './failure.ts';
-import type { Output } from './inspect.ts';
+import type { Cli, Output } from './inspect.ts';
 
 interface Common extends ConnectionFlags {
   readonly json?: boolean;
@@ -22,13 +21,7 @@ interface Common extends ConnectionFlags {
 }
 
 /** `false` means exit status 1. */
-type Action<Given> = (
-  api: ApiClient,
-  output: Output,
-  given: Given,
-  words: string[],
-  connection: Connection,
-) => Promise<unknown>;
+type Action<Given> = (cli: Cli, given: Given, words: string[], connection: Connection) => Promise<unknown>;
 /** Runs instead with `--offline`, or if no edge is named and none runs on this machine. */
 type OfflineAction = (output: Output, words: string[]) => Promise<unknown>;
 
@@ -60,7 +53,12 @@ export function command<Given = object>(
     const online = async () => {
       const connection = await findConnection(given, process.env);
       try {
-        return await action(await connect(connection, output.warn), output, given, cmd.args, connection);
+        return await action(
+          { api: await connect(connection, output.warn), output },
+          given,
+          cmd.args,
+          connection,
+        );
       } catch (error) {
         throw toFailure(error, connection);
       }

@@ -3,15 +3,11 @@ import type { RequestLine, Traffic, UrlTraffic } from '../../core/api/diagnostic
 import type { TailFilter } from '../../core/metrics/tail-filter.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { type Output, show } from './inspect.ts';
+import { ApiError } from '../../worker/api/client.ts';
+import { type Cli, show } from './inspect.ts';
 import { clockTime, percent, table } from './tables.ts';
 
-export async function showTraffic(
-  api: ApiClient,
-  output: Output,
-  { minutes, limit }: { readonly minutes: number; readonly limit: number },
-): Promise<void> {
+export async function showTraffic({ api, output }: Cli, minutes: number, limit: number): Promise<void> {
   show(output, await api.traffic({ minutes, limit }), (traffic) => trafficText(traffic, Date.now()));
 }
 
@@ -85,7 +81,7 @@ export function requestText(line: RequestLine, nowMs: number): string {
 const POLL_MS = 1_000;
 
 /** Never ends, unless the edge refuses the tail. Notices go to standard error, so that the output is only requests. */
-export async function showTail(api: ApiClient, output: Output, filter: TailFilter): Promise<never> {
+export async function showTail({ api, output }: Cli, filter: TailFilter): Promise<never> {
   const notice = (text: string) => process.stderr.write(`${text}\n`);
   let { cursor } = await api.tail(filter);
   notice('Waiting for requests. Press Ctrl-C to stop.');

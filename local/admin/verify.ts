@@ -5,7 +5,7 @@ import { VERIFY_NAMESPACE, VERIFY_TTL_SECONDS, verifyTag } from '../../core/test
 import { plain } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
 import { Failure } from './failure.ts';
-import { type Output, show } from './inspect.ts';
+import { type Cli, type Output, show } from './inspect.ts';
 import { backendChecks } from './verify/backend-checks.ts';
 import { cacheChecks, sliceCheck } from './verify/cache-checks.ts';
 import { type Check, type CheckResult, inParallel, resultOf } from './verify/check.ts';
@@ -24,7 +24,7 @@ export interface Verification {
   readonly checks: readonly CheckResult[];
 }
 
-export async function verify(api: ApiClient, output: Output, timeoutSeconds: number): Promise<boolean> {
+export async function verify({ api, output }: Cli, timeoutSeconds: number): Promise<boolean> {
   const session = new RunSession(api, timeoutSeconds * 1_000);
   const interrupt = () => session.interrupt();
   for (const signal of SIGNALS) process.on(signal, interrupt);

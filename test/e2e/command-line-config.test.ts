@@ -256,7 +256,7 @@ describe('backend add and remove', () => {
       },
     });
     const output = { json: true, roundel: '', flags: '', write() {}, warn() {} };
-    return addBackend(api, output, ['web/b', B.url], {});
+    return addBackend({ api, output }, ['web/b', B.url], {});
   }
 
   it('keep a concurrent change', async () => {

@@ -425,10 +425,13 @@ describe('purges and invalidations', () => {
     const output = { json: false, write() {}, warn: (_: string, text: string) => void warned.push(text) };
     const selection = { urls: [], tags: [], namespaces: [], all: false, soft: false };
     for (const command of [purge, previewPurge])
-      await command(product.api, output as unknown as Output, {
-        ...selection,
-        prefixes: [`http://${host}/blog/`],
-      });
+      await command(
+        { api: product.api, output: output as unknown as Output },
+        {
+          ...selection,
+          prefixes: [`http://${host}/blog/`],
+        },
+      );
     expect(warned).toEqual([warning, warning]);
   });
 
