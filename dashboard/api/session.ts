@@ -45,9 +45,8 @@ function storedSession(): Session | null {
 
 whenSignedOut(() => {
   storeSession(null);
-  const wasOpen = session.value.type === 'signed-in';
   if (session.value.type === 'signed-out') return;
-  session.set({ type: 'signed-out', why: wasOpen ? 'Your session has expired.' : '' });
+  session.set({ type: 'signed-out', why: 'Your session has expired.' });
 });
 
 async function renew(): Promise<void> {
@@ -73,10 +72,7 @@ export async function signOut(): Promise<void> {
   // The views are unmounted first, or their remaining requests would be rejected.
   storeSession(null);
   session.set({ type: 'signed-out', why: '' });
-  const error = await api.request('/session', { method: 'DELETE' }).then(
-    () => null,
-    (reason: Error) => reason,
-  );
-  if (error !== null)
+  await api.request('/session', { method: 'DELETE' }).catch((error: Error) => {
     session.set({ type: 'signed-out', why: `This browser may still be signed in: ${error.message}.` });
+  });
 }

@@ -7,9 +7,7 @@ import { signOut } from '../api/session.ts';
 import { linkOfSubject, linkTo, type PageRoute, VIEWS, type View, viewsFor } from '../browser/route.ts';
 import { switchTheme, theme } from '../browser/theme.ts';
 import { Sign } from '../parts/sign.tsx';
-import { WallClock } from '../words/times.ts';
-
-const clock = new WallClock();
+import { clock } from '../words/times.ts';
 
 export function Head({ route }: { readonly route: PageRoute }) {
   const [isOpen, setOpen] = useState(false);

@@ -10,9 +10,7 @@ import { groupProblems, statusHeadline } from '../parts/problem-groups.ts';
 import { Failure } from '../parts/section.tsx';
 import { Sign, type SignName } from '../parts/sign.tsx';
 import { count } from '../words/numbers.ts';
-import { formatTimeSpan, WallClock } from '../words/times.ts';
-
-const clock = new WallClock();
+import { clock, formatTimeSpan } from '../words/times.ts';
 
 export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
   const { value, error } = useFeed(status);
@@ -24,8 +22,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
       <Band kind="off" sign="off" isSlim={isSlim} headline="No response from the edge">
         <Lines
           first={`Data as of ${clock.time(nowMs - silentMs)}`}
-          second={`retrying for ${formatTimeSpan(silentMs)}`}
-          isSlim={isSlim}
+          second={isSlim ? '' : `retrying for ${formatTimeSpan(silentMs)}`}
         />
       </Band>
     );
@@ -46,8 +43,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
         {since !== null && (
           <Lines
             first={`since ${clock.moment(since, nowMs)}`}
-            second={formatTimeSpan(nowMs - since)}
-            isSlim={isSlim}
+            second={isSlim ? '' : formatTimeSpan(nowMs - since)}
           />
         )}
       </Band>
@@ -57,7 +53,7 @@ export function StatusBanner({ isSlim }: { readonly isSlim: boolean }) {
   const [first, second] = availabilityOf(value);
   return (
     <Band kind="ok" sign="well" isSlim={false} headline={headline}>
-      <Lines first={first} second={second} isSlim={false} />
+      <Lines first={first} second={second} />
     </Band>
   );
 }
@@ -112,19 +108,11 @@ function Band({ kind, sign, word, isSlim, headline, children }: BandProps) {
   );
 }
 
-function Lines({
-  first,
-  second,
-  isSlim,
-}: {
-  readonly first: string;
-  readonly second: string;
-  readonly isSlim: boolean;
-}) {
+function Lines({ first, second }: { readonly first: string; readonly second: string }) {
   return (
     <p class="since">
       {first}
-      {!isSlim && second !== '' && (
+      {second !== '' && (
         <>
           <span class="comma">, </span>
           <span class="row">{second}</span>

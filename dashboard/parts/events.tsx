@@ -1,12 +1,10 @@
 // The list of events, newest first, with clock times and a heading where the day changes.
 import { useNow } from '../api/hooks.ts';
 import { count } from '../words/numbers.ts';
-import { WallClock } from '../words/times.ts';
+import { clock } from '../words/times.ts';
 import { VersionChanges } from './changes.tsx';
 import type { Line } from './event-lines.ts';
 import { Sign } from './sign.tsx';
-
-const clock = new WallClock();
 
 export function Events({ lines }: { readonly lines: readonly Line[] }) {
   const nowMs = useNow();

@@ -4,12 +4,9 @@ import type { NotCachedCounts } from '../../core/api/diagnostics.ts';
 import type { Explained } from '../../core/api/explain.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { useNow } from '../api/hooks.ts';
-import { piecesOf } from '../words/headline.ts';
 import { count } from '../words/numbers.ts';
-import { WallClock } from '../words/times.ts';
-import { Section } from './section.tsx';
-
-const clock = new WallClock();
+import { clock } from '../words/times.ts';
+import { Section, withCode } from './section.tsx';
 
 export interface ReasonsProps {
   readonly reasons: NotCachedCounts;
@@ -42,12 +39,6 @@ export function NotCachedReasons({ reasons, isCounted = true }: ReasonsProps) {
     </ul>
   );
 }
-
-/** Only for the edge's own sentences. A backtick in a header is not markup. */
-const withCode = (sentence: string) =>
-  piecesOf(sentence).map(({ type, text }, index) =>
-    type === 'text' ? text : <code key={index}>{text}</code>,
-  );
 
 const SCOPES = {
   request: 'this request',

@@ -2,6 +2,7 @@
 // working.
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../../worker/api/client.ts';
+import { piecesOf } from '../words/headline.ts';
 
 export interface SectionProps {
   readonly title: ComponentChildren;
@@ -64,3 +65,9 @@ export function Failure({ error }: { readonly error: ApiError }) {
     </div>
   );
 }
+
+/** Renders text between backticks as code. Only for the edge's own sentences: a backtick in a header is not markup. */
+export const withCode = (sentence: string) =>
+  piecesOf(sentence).map(({ type, text }, index) =>
+    type === 'text' ? text : <code key={index}>{text}</code>,
+  );

@@ -1,8 +1,6 @@
 // Says when the counting of a section's figures began.
 import { useNow } from '../api/hooks.ts';
-import { WallClock } from '../words/times.ts';
-
-const clock = new WallClock();
+import { clock } from '../words/times.ts';
 
 /** `at` is in epoch ms. Without it, nothing is shown. */
 export function Since({ at }: { readonly at: number | null | undefined }) {

@@ -37,17 +37,14 @@ export function Table<Row>({ rows, columns, nameAt = 0, keyOf, classOf, tableRef
       <tbody>
         {rows.map((row, index) => (
           <tr key={keyOf?.(row) ?? index} class={classOf?.(row)}>
-            {shown.map(([, cell, className = 'num'], at) =>
-              at === nameAt ? (
-                <th key={at} scope="row" class={className}>
+            {shown.map(([, cell, className = 'num'], at) => {
+              const Cell = at === nameAt ? 'th' : 'td';
+              return (
+                <Cell key={at} scope={at === nameAt ? 'row' : undefined} class={className}>
                   {cell(row)}
-                </th>
-              ) : (
-                <td key={at} class={className}>
-                  {cell(row)}
-                </td>
-              ),
-            )}
+                </Cell>
+              );
+            })}
           </tr>
         ))}
       </tbody>

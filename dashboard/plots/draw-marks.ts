@@ -1,7 +1,7 @@
 // Draws what a plot has besides its lines: a baseline, one reference line, clock times, and the moment at which the
 // current problem began. All text is in the margins, so it never covers data.
 import type uPlot from 'uplot';
-import { WallClock } from '../words/times.ts';
+import { clock } from '../words/times.ts';
 import type { ColourName } from './colours.ts';
 import type { Scale } from './series.ts';
 
@@ -16,7 +16,6 @@ export interface Marks {
 
 export type ColourOf = (name: ColourName) => string;
 
-const clock = new WallClock();
 /** In rem: the height from which there is space for clock times, and the margins. */
 const TALL = 5;
 const FOOT = 1.25;

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import { useStore } from '../api/hooks.ts';
 import { theme } from '../browser/theme.ts';
-import { WallClock } from '../words/times.ts';
+import { clock } from '../words/times.ts';
 import { colourOf } from './colours.ts';
 import { type ColourOf, drawMarks, MARGINS, type Marks } from './draw-marks.ts';
 import { isolatedPoints, type Line, type Scale } from './series.ts';
@@ -36,7 +36,6 @@ export interface PlotProps {
 }
 
 const CURSORS = 'roundel';
-const clock = new WallClock();
 
 export function Plot(props: PlotProps) {
   const { name, to, seconds, lines, scale, now, format, formatEach, isBad = false } = props;

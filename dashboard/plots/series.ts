@@ -80,9 +80,9 @@ const total = (counts: Readonly<Record<string, number>>, isCounted: (name: strin
 
 const failedIn = ({ statuses, truncated = 0 }: StatsSecond) =>
   truncated + total(statuses, (status) => Number(status) >= 500);
-const hitsIn = ({ cache }: StatsSecond) => total(cache, isHit);
-const lookupsIn = ({ cache }: StatsSecond) => total(cache, (outcome) => outcome !== 'none');
-const isHit = (outcome: string) => outcome === 'hit';
+const hitsIn = ({ cache }: StatsSecond) => cache.hit ?? 0;
+export const lookupsIn = ({ cache }: Pick<StatsSecond, 'cache'>) =>
+  total(cache, (outcome) => outcome !== 'none');
 
 /** Mean of the last seconds that are known: a single one jumps too much to be read. Not for percentiles. */
 export function recentMean(line: Line): number | null {

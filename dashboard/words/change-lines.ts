@@ -31,13 +31,7 @@ export function changeLine(change: ConfigChange, valueMax = Number.POSITIVE_INFI
 }
 
 export function mergedChangeLines(diff: ConfigDiff, valueMax?: number): ChangeLine[] {
-  const alike = new Map<string, ConfigChange[]>();
-  for (const change of diff) {
-    const key = `${verbOf(change)} ${change.path.replaceAll(ITEM, '[*]')}`;
-    const group = alike.get(key) ?? [];
-    group.push(change);
-    alike.set(key, group);
-  }
+  const alike = Map.groupBy(diff, (change) => `${verbOf(change)} ${change.path.replaceAll(ITEM, '[*]')}`);
   return [...alike.values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined || group.length < FOLDED_MIN)

@@ -53,6 +53,9 @@ export class WallClock {
   }
 }
 
+/** In the user's own time zone. */
+export const clock = new WallClock();
+
 /** "40 s", "3 min", "2 h", "9 days". */
 export function formatTimeSpan(ms: number): string {
   return ms < 2 * DAY_MS ? formatDuration(ms) : `${Math.round(ms / DAY_MS)} days`;

@@ -2,7 +2,7 @@
 // stale and so on, as in RFC 9211).
 
 import type { Counts, Stats } from '../../../core/api/telemetry.ts';
-import { type Line, ownValue } from '../../plots/series.ts';
+import { type Line, lookupsIn, ownValue } from '../../plots/series.ts';
 
 type CacheCounts = Pick<Counts, 'cache' | 'notCached'>;
 
@@ -65,10 +65,7 @@ export function notCacheableRatio(counts: CacheCounts & Pick<Counts, 'requests'>
 
 /** Null if the route had no cache lookups. */
 export function hitRatio({ cache }: Pick<Counts, 'cache'>): number | null {
-  const lookups = Object.entries(cache).reduce(
-    (sum, [word, requests]) => (word === 'none' ? sum : sum + requests),
-    0,
-  );
+  const lookups = lookupsIn({ cache });
   return lookups === 0 ? null : (cache.hit ?? 0) / lookups;
 }
 

@@ -5,12 +5,10 @@ import { config } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { Section } from '../../parts/section.tsx';
 import { authorText } from '../../words/authors.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { Edit } from './edit.tsx';
 import { History } from './history.tsx';
 import { RouteList } from './route-list.tsx';
-
-const clock = new WallClock();
 
 export function Configuration({ chosen: [chosen] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(config);

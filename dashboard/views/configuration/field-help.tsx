@@ -3,6 +3,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { formatPath } from '../../../core/config/schema/field-error.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
+import { withCode } from '../../parts/section.tsx';
 import { possibleAt, type Schema } from './possible-fields.ts';
 
 interface OpenApi {
@@ -31,7 +32,7 @@ export function FieldHelp({ text, offset, onAdd }: FieldHelpProps) {
     <div class="help">
       {current?.schema.description !== undefined && (
         <p>
-          <code>{current.name}</code> <Described text={current.schema.description} />
+          <code>{current.name}</code> {withCode(current.schema.description)}
         </p>
       )}
       {fields.length > 0 && (
@@ -55,12 +56,3 @@ export function FieldHelp({ text, offset, onAdd }: FieldHelpProps) {
     </div>
   );
 }
-
-/** Renders text between backticks as code. */
-const Described = ({ text }: { readonly text: string }) => (
-  <>
-    {text
-      .split('`')
-      .map((part, index) => (index % 2 === 1 ? <code key={`${index} ${part}`}>{part}</code> : part))}
-  </>
-);

@@ -14,12 +14,11 @@ import { useShown } from '../../parts/show-all.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { authorText } from '../../words/authors.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { movedKeys } from './moved-keys.ts';
 import { ReplacementNote } from './replacement-note.tsx';
 import { Warnings } from './warnings.tsx';
 
-const clock = new WallClock();
 const SHOWN = 10;
 const CHANGES_SHOWN = 3;
 

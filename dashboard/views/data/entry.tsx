@@ -12,12 +12,10 @@ import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { plainJson } from '../../words/json-text.ts';
 import { bytes } from '../../words/numbers.ts';
-import { formatTimeSpan, WallClock } from '../../words/times.ts';
+import { clock, formatTimeSpan } from '../../words/times.ts';
 import { EntryFields } from './entry-fields.tsx';
 import { type EntryForm, formOf, NEW_ENTRY, patchOf, TYPE_NAMES, tagsIn } from './entry-form.ts';
 import type { Scope } from './scope.ts';
-
-const clock = new WallClock();
 
 interface EntryProps {
   readonly scope: Scope;

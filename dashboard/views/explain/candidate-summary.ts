@@ -10,11 +10,9 @@ export function candidateSummary(
   candidates: readonly Pick<ExplainedCandidate, 'reason'>[],
   omitted: number,
 ): string {
-  const counts = new Map<string, number>();
-  for (const { reason } of candidates) counts.set(reason, (counts.get(reason) ?? 0) + 1);
-  const parts = [...counts]
-    .sort(([, a], [, b]) => b - a)
-    .map(([reason, number]) => `${formatInteger(number)} ${termOf(CANDIDATE_REASONS, reason)}`);
+  const parts = [...Map.groupBy(candidates, ({ reason }) => reason)]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .map(([reason, same]) => `${formatInteger(same.length)} ${termOf(CANDIDATE_REASONS, reason)}`);
   if (omitted > 0) parts.push(`${formatInteger(omitted)} not recorded`);
   return `${count(candidates.length + omitted, 'backend')}: ${parts.join(', ')}.`;
 }

@@ -7,6 +7,7 @@ import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { passedOverRows } from '../../../core/status/explanation-text.ts';
 import { plain } from '../../../core/text/plain-text.ts';
 import { api } from '../../api/call.ts';
+import type { PageRoute } from '../../browser/route.ts';
 import { ExplainedNotCached } from '../../parts/not-cached.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
@@ -30,11 +31,7 @@ function gapIn(url: string): string | null {
 }
 
 /** A link such as `#explain/GET/URL` fills the form, and submits it unless parts of the URL were not recorded. */
-export function Explain({
-  chosen: [linkedMethod = 'GET', linkedUrl],
-}: {
-  readonly chosen: readonly string[];
-}) {
+export function Explain({ chosen: [linkedMethod = 'GET', linkedUrl] }: Pick<PageRoute, 'chosen'>) {
   const formElement = useRef<HTMLFormElement>(null);
   const urlField = useRef<HTMLInputElement>(null);
   const gap = linkedUrl === undefined ? null : gapIn(linkedUrl);
@@ -149,7 +146,7 @@ function ExplainResult({ explained }: { readonly explained: Explained | Explanat
       )}
       <ExplainedNotCached notCached={explained.notCached} />
       {candidates.length > 0 && <Candidates explained={explained} />}
-      {'attempts' in explained && <Attempts explanation={explained} />}
+      {'attempts' in explained && <Attempts {...explained} />}
       {explained.passedOver.length > 0 && <PassedOver explained={explained} />}
     </div>
   );

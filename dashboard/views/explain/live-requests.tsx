@@ -13,10 +13,9 @@ import { Table } from '../../parts/table.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { termOf } from '../../words/term-of.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { ATTEMPT_KINDS, nextStepText, outcomeText } from './terms.ts';
 
-const clock = new WallClock();
 const SHOWN = 10;
 
 export interface LiveRequestsProps {
@@ -79,11 +78,7 @@ function Token() {
 }
 
 /** In the order in which they ended, each with what followed. */
-export function Attempts({
-  explanation: { attempts, status, tookMs },
-}: {
-  readonly explanation: Explanation;
-}) {
+export function Attempts({ attempts, status, tookMs }: Explanation) {
   return (
     <Section
       title="Attempts"

@@ -10,6 +10,7 @@ import { State } from '../../parts/backend-state.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
+import { cutName } from '../../parts/table.tsx';
 import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
 import { type FoldedRow, foldBackends } from './fold-backends.ts';
 
@@ -109,17 +110,8 @@ function Backend({ row, isFirst }: { readonly row: BackendRow; readonly isFirst:
 }
 
 function PoolCell({ pool, isFirst }: { readonly pool: string; readonly isFirst: boolean }) {
-  return (
-    <td class="wide named">
-      {isFirst ? (
-        <a class="cut" href={linkTo('pools', pool)} title={pool}>
-          {pool}
-        </a>
-      ) : (
-        <span class="hide">{pool}</span>
-      )}
-    </td>
-  );
+  const name = isFirst ? cutName(pool, linkTo('pools', pool)) : <span class="hide">{pool}</span>;
+  return <td class="wide named">{name}</td>;
 }
 
 const NoPools = () => (

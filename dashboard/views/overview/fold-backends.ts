@@ -18,10 +18,10 @@ export type FoldedRow =
     };
 
 export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
-  return [...groupBy(rows, (row) => row.pool)].flatMap(([pool, ofPool]) => {
+  return [...Map.groupBy(rows, (row) => row.pool)].flatMap(([pool, ofPool]) => {
     const single = (row: BackendRow): FoldedRow => ({ type: 'backend', pool, row });
     if (ofPool.length <= UNFOLDED_MAX) return ofPool.map(single);
-    return [...groupBy(ofPool, (row) => row.state)].flatMap(([state, same]): FoldedRow[] => {
+    return [...Map.groupBy(ofPool, (row) => row.state)].flatMap(([state, same]): FoldedRow[] => {
       const shown = state === 'healthy' || state === 'unchecked' ? 0 : EACH_STATE_MAX;
       if (same.length <= shown + 1) return same.map(single);
       const folded = {
@@ -34,14 +34,4 @@ export function foldBackends(rows: readonly BackendRow[]): FoldedRow[] {
       return [...same.slice(0, shown).map(single), folded];
     });
   });
-}
-
-function groupBy<Key>(rows: readonly BackendRow[], keyOf: (row: BackendRow) => Key): Map<Key, BackendRow[]> {
-  const groups = new Map<Key, BackendRow[]>();
-  for (const row of rows) {
-    const group = groups.get(keyOf(row)) ?? [];
-    group.push(row);
-    groups.set(keyOf(row), group);
-  }
-  return groups;
 }

@@ -5,9 +5,8 @@ import { linkTo } from '../../browser/route.ts';
 import { VersionChanges } from '../../parts/changes.tsx';
 import { Section } from '../../parts/section.tsx';
 import { authorText } from '../../words/authors.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 
-const clock = new WallClock();
 const CHANGES_SHOWN = 6;
 /** Every deployment begins with an empty configuration. Rolling back to it would take the site down. */
 const EMPTY_VERSION = 1;

@@ -49,7 +49,7 @@ function Row({ row, pools }: { readonly row: ProblemRow; readonly pools: readonl
     <li>
       <Sign name={severity === 'error' ? 'bad' : 'warn'} word={severity === 'error' ? 'Error' : 'Warning'} />
       <p>
-        <b>{isGroup ? what : <Linked text={what} subject={subject} to={linkOfSubject(subject, pools)} />}</b>
+        <b>{isGroup ? what : linked(row, pools)}</b>
         {isGroup && <Causes pool={subject} />}
       </p>
       {isGroup ? (
@@ -104,15 +104,8 @@ function GroupTodo({ group: { subject, backendProblems }, isOpen, onToggle }: Gr
 }
 
 /** Links the subject's name within the sentence to its view. */
-function Linked({
-  text,
-  subject,
-  to,
-}: {
-  readonly text: string;
-  readonly subject: string;
-  readonly to: string | null;
-}) {
+function linked({ what: text, subject }: ProblemRow, pools: readonly string[]) {
+  const to = linkOfSubject(subject, pools);
   const name = subject === 'config' ? 'configuration' : subject.replace(/^shard-(?=\d+$)/, 'Shard ');
   // The sentence about traffic does not name its subject, but may quote a URL that contains the word.
   const at = to === null || subject === 'traffic' ? -1 : text.indexOf(name);

@@ -14,7 +14,7 @@ import { type Action, useAction } from '../../parts/use-action.ts';
 import { Plot } from '../../plots/plot.tsx';
 import { backendSeries, scaleOf } from '../../plots/series.ts';
 import { compact, duration, formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
-import { formatTimeSpan, WallClock } from '../../words/times.ts';
+import { clock, formatTimeSpan } from '../../words/times.ts';
 import { ReplacementNote } from '../configuration/replacement-note.tsx';
 import { Warnings } from '../configuration/warnings.tsx';
 import {
@@ -28,8 +28,6 @@ import {
 import { withDefaults } from './key-shares.ts';
 import { ChangeWeight, RemoveBackend } from './pool-forms.tsx';
 import type { Target } from './use-pool-change.ts';
-
-const clock = new WallClock();
 
 export interface BackendPanelProps {
   readonly target: Target;

@@ -11,10 +11,9 @@ import { useShown } from '../../parts/show-all.tsx';
 import { useSteadyRows } from '../../parts/steady-rows.ts';
 import { Table } from '../../parts/table.tsx';
 import { formatDecimal, formatInteger, percent } from '../../words/numbers.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { barScale, trafficShares } from './traffic-shares.ts';
 
-const clock = new WallClock();
 /** Of a larger pool, only this many of the worst backends are shown until the user expands the table. */
 const SHOWN = 24;
 

@@ -75,7 +75,7 @@ export function ChangeForm({
             <code>{path}</code> {message}
           </p>
         ))}
-      {tried?.valid && <Preview change={change} tried={tried} />}
+      {tried?.valid && <Preview {...change} tried={tried} />}
       {isOvertaken ? (
         <p class="warn" role="alert">
           The configuration was changed meanwhile. Preview your change again.
@@ -95,13 +95,7 @@ export function ChangeForm({
   );
 }
 
-function Preview({
-  change: { current, name, patch },
-  tried,
-}: {
-  readonly change: PoolChange;
-  readonly tried: DryRun;
-}) {
+function Preview({ current, name, patch, tried }: PoolChange & { readonly tried: DryRun }) {
   // A ring of thousands of backends is slow to build, and the page renders every second.
   const { before, after, shares, isHashed } = useMemo(() => {
     const before = ownValue(current.config.pools, name) ?? {};

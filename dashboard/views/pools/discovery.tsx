@@ -3,9 +3,7 @@ import type { BackendHealth, Health } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { lookupProblem } from '../../../core/discovery/lookup-problem.ts';
 import { useNow } from '../../api/hooks.ts';
-import { WallClock } from '../../words/times.ts';
-
-const clock = new WallClock();
+import { clock } from '../../words/times.ts';
 
 export interface LookupsProps {
   readonly discovery: NonNullable<PoolDocument['discovery']>;

@@ -5,6 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { BackendHealth } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
+import { HASHING } from '../../../core/config/schema/strategy-types.ts';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -24,8 +25,6 @@ import type { Target } from './use-pool-change.ts';
 
 /** With more backends than this, only the ring of the chosen one is drawn. */
 const RINGS_MAX = 24;
-/** These send the same key to the same backend. */
-const PINNING = ['consistent-hash', 'maglev', 'rendezvous'];
 
 export interface PoolProps {
   readonly target: Target;
@@ -148,7 +147,7 @@ function Backends({ target, pool: configured, health: reported, chosen, children
       share: now.get(row.id) ?? 0,
       shareAfter: after.get(row.id) ?? 0,
       gains: gains(now, after),
-      isPinned: PINNING.includes(strategyOf(pool).type),
+      isPinned: HASHING.includes(strategyOf(pool).type),
     };
   };
   const ids = all.length > RINGS_MAX ? [row.id] : all.map(({ id }) => id);
@@ -202,7 +201,7 @@ function describe(pool: PoolDocument): string {
   const [limit = 0] = limits;
   const windowMs = pool.slowStart?.windowMs ?? 0;
   return [
-    PINNING.includes(type) ? `${type} by ${key.join(', else ')}` : type,
+    HASHING.includes(type) ? `${type} by ${key.join(', else ')}` : type,
     ...(windowMs > 0 ? [`slow start over ${formatTimeSpan(windowMs)}`] : []),
     ...(limits.size === 1 && limit > 0
       ? [`concurrency limit of ${formatInteger(limit)} per backend and isolate`]

@@ -1,6 +1,5 @@
 // The Pools view: a tab for each pool, and below them the chosen pool with its events.
 
-import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { config, events, health, status } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -28,7 +27,7 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
   const pool = ownValue(pools, name);
   return (
     <>
-      <Tabs pools={pools} current={name} />
+      <Tabs names={names} current={name} />
       {pool === undefined ? (
         <p>Pool “{name}” not found.</p>
       ) : (
@@ -47,27 +46,17 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
   );
 }
 
-function Tabs({
-  pools,
-  current,
-}: {
-  readonly pools: NonNullable<ConfigDocument['pools']>;
-  readonly current: string;
-}) {
+function Tabs({ names, current }: { readonly names: readonly string[]; readonly current: string }) {
   const report = useFeed(status).value;
   const severityOf = (name: string) =>
     report?.problems.find(({ subject }) => subject === name || subject.startsWith(`${name}/`))?.severity;
   return (
     <nav class="tabs" aria-label="Pools">
-      {Object.keys(pools).map((name) => {
+      {names.map((name) => {
         const counts = ownValue(report?.pools ?? {}, name);
         const severity = severityOf(name);
         return (
-          <a
-            key={name}
-            href={linkTo('pools', name)}
-            {...(name === current ? { 'aria-current': 'page' } : {})}
-          >
+          <a key={name} href={linkTo('pools', name)} aria-current={name === current ? 'page' : undefined}>
             {severity === 'error' && <Sign name="bad" word="has an error" />}
             {severity === 'warning' && <Sign name="warn" word="has a warning" />}
             {severity === undefined && <Sign name="ok" />}

@@ -35,12 +35,7 @@ export function Rings({ name, pool, ids, chosen, planned, now, after, isPreview 
         const share = after.get(id) ?? 0;
         const had = before.get(id) ?? 0;
         return (
-          <a
-            class="ring"
-            key={id}
-            href={linkTo('pools', name, id)}
-            {...(id === chosen ? { 'aria-current': 'true' } : {})}
-          >
+          <a class="ring" key={id} href={linkTo('pools', name, id)} aria-current={id === chosen || undefined}>
             <svg viewBox="0 0 200 200" aria-hidden="true">
               <circle class="edge" cx={CENTRE} cy={CENTRE} r="98.5" />
               <path class="own" d={marks(id, 'own', beforeOwners, afterOwners)} />

@@ -4,6 +4,7 @@ import type { ShardJobStatus } from '../../../core/api/shard-job.ts';
 import { jobProgress } from '../../../core/status/job-sentences.ts';
 import { sentence } from '../../../core/text/sentences.ts';
 import { api } from '../../api/call.ts';
+import { useRights } from '../../api/hooks.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
@@ -11,13 +12,8 @@ import { authorText } from '../../words/authors.ts';
 
 const TITLES = { resize: 'Resharding', restore: 'Restoring', rebirth: 'Shard reset' } as const;
 
-export function ShardJobSection({
-  job,
-  mayChange,
-}: {
-  readonly job: ShardJobStatus;
-  readonly mayChange: boolean;
-}) {
+export function ShardJobSection({ job }: { readonly job: ShardJobStatus }) {
+  const { mayChange } = useRights();
   const { kind, by, toText, copiedBytes, totalBytes, cacheRatio, waitsFor, canCancel } = job;
   const action = useAction();
   return (

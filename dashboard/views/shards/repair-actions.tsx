@@ -7,10 +7,8 @@ import { Failure } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { bytes } from '../../words/numbers.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { checkReset, checkResync } from './repairs.ts';
-
-const clock = new WallClock();
 
 export function RepairActions({ shard }: { readonly shard: Shard }) {
   const { id, members, holds } = shard;

@@ -13,7 +13,6 @@ import { RepairActions } from './repair-actions.tsx';
 export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly string[] }) {
   const { value, error } = useFeed(shards);
   const { shards: summary, job } = useFeed(status).value ?? {};
-  const { mayChange } = useRights();
   if (value === null) return <Section title="Shards" error={error} />;
   const { shards: all, singleHost = false } = value;
   const chosen = all.find(({ id }) => String(id) === chosenId) ?? all.find(hasProblem) ?? all[0];
@@ -27,7 +26,7 @@ export function Shards({ chosen: [chosenId] }: { readonly chosen: readonly strin
           </p>
         )}
       </div>
-      {job && <ShardJobSection key={job.id} job={job} mayChange={mayChange} />}
+      {job && <ShardJobSection key={job.id} job={job} />}
       <div class="split">
         <Section title="Replicas" note={singleHost ? 'all on one machine' : 'by region'} error={error}>
           <ShardTable shards={all} isSingleHost={singleHost} isDetailed chosen={chosen?.id ?? null} />

@@ -6,10 +6,9 @@ import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { UrlLink } from '../../parts/url-link.tsx';
 import { formatInteger, NARROW_SPACE } from '../../words/numbers.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { sharedOrigin } from '../../words/urls.ts';
 
-const clock = new WallClock();
 const SHOWN = 10;
 
 export function Failures({ failures }: { readonly failures: readonly RequestLine[] }) {

@@ -6,10 +6,8 @@ import { api } from '../../api/call.ts';
 import { useNow } from '../../api/hooks.ts';
 import { Failure } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
-import { WallClock } from '../../words/times.ts';
+import { clock } from '../../words/times.ts';
 import { FailedRequest } from './failures.tsx';
-
-const clock = new WallClock();
 
 export function FindRequest() {
   const action = useAction();
