@@ -44,7 +44,5 @@ export function drawLatencyMs(latency: Latency, random: SeededRandom): number {
       const normal = Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
       return latency.medianMs * Math.exp(latency.sigma * normal);
     }
-    default:
-      return latency satisfies never;
   }
 }

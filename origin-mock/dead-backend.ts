@@ -1,5 +1,6 @@
 // Stands in for a dead backend: takes over the port of a killed server, resets every connection, and records when it
 // came and what it sent. A dead backend cannot record this itself.
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 
 export interface Visitor {
@@ -27,10 +28,7 @@ export async function startDeadBackend(port: number): Promise<DeadBackend> {
       socket.resetAndDestroy();
     });
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', resolve);
-  });
+  await once(server.listen(port, '127.0.0.1'), 'listening');
   return {
     visitors,
     stop: () =>

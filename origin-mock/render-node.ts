@@ -46,19 +46,11 @@ export async function renderOnNode(
 }
 
 function breakBeforeHeaders(reply: Reply, socket: Socket): boolean {
-  switch (reply.fault) {
-    case 'reset':
-      socket.resetAndDestroy();
-      return true;
-    case 'close':
-      socket.end();
-      return true;
-    case 'garbage':
-      socket.end(GARBAGE, 'latin1');
-      return true;
-    default:
-      return false;
-  }
+  if (reply.fault === 'reset') socket.resetAndDestroy();
+  else if (reply.fault === 'close') socket.end();
+  else if (reply.fault === 'garbage') socket.end(GARBAGE, 'latin1');
+  else return false;
+  return true;
 }
 
 function writeHead(reply: Reply, response: ServerResponse): void {

@@ -25,8 +25,6 @@ const BODY_BYTES_MAX = 2 ** 33;
 
 const one = (value: string | string[] | undefined): string | undefined =>
   Array.isArray(value) ? value[0] : value;
-const many = (value: string | string[] | undefined): string[] =>
-  value === undefined ? [] : Array.isArray(value) ? value : [value];
 
 /** A whole number from 0 to `max` from a path or query. */
 function whole(text: string | string[] | undefined, fallback: number, max: number): number {
@@ -37,6 +35,10 @@ function whole(text: string | string[] | undefined, fallback: number, max: numbe
 function* numbered(count: number, text: (n: number) => string): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   for (let n = 1; n <= count; n++) yield encoder.encode(text(n));
+}
+
+function streamed(count: number, text: (n: number) => string, { intervalMs }: Routed['query']): Body {
+  return { bytes: null, chunks: numbered(count, text), intervalMs: whole(intervalMs, 100, 60_000) };
 }
 
 const router = IttyRouter<Routed, []>();
@@ -78,19 +80,11 @@ router
   .all('/etag/:tag', ({ params }) => textReply(200, `tagged ${params.tag}\n`, [['ETag', `"${params.tag}"`]]))
   .all('/stream', ({ query }) => {
     const count = whole(query.chunks, 10, 1_000_000);
-    const body: Body = {
-      bytes: null,
-      chunks: numbered(count, (n) => `chunk ${n} of ${count}\n`),
-      intervalMs: whole(query.intervalMs, 100, 60_000),
-    };
+    const body = streamed(count, (n) => `chunk ${n} of ${count}\n`, query);
     return replyOf(200, [['Content-Type', 'text/plain; charset=utf-8']], body);
   })
   .all('/sse', ({ query }) => {
-    const body: Body = {
-      bytes: null,
-      chunks: numbered(whole(query.events, 10, 1_000_000), (n) => `id: ${n}\ndata: event ${n}\n\n`),
-      intervalMs: whole(query.intervalMs, 100, 60_000),
-    };
+    const body = streamed(whole(query.events, 10, 1_000_000), (n) => `id: ${n}\ndata: event ${n}\n\n`, query);
     return replyOf(
       200,
       [
@@ -101,7 +95,7 @@ router
     );
   })
   .all('/respond', ({ query }) => {
-    const fields = many(query.header).map((line): FieldLine => {
+    const fields = [query.header ?? []].flat().map((line): FieldLine => {
       const [, name = 'X-Header', value = ''] = /^([^:]+):\s*(.*)$/.exec(line) ?? [];
       return [name, value];
     });

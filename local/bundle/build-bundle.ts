@@ -2,6 +2,7 @@
 // the scripts that run beside the Worker, is kept until a source changes.
 import { spawn } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -124,19 +125,12 @@ async function runWrangler({ project, scratch, main, config, minify, outdir }: W
       FORCE_COLOR: '0',
     },
   });
-  let output = '';
-  child.stdout.on('data', (data) => {
-    output += data;
-  });
-  child.stderr.on('data', (data) => {
-    output += data;
-  });
-  const status = await new Promise<number | null>((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', resolve);
-  });
+  const output: string[] = [];
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => output.push(String(data)));
+  const [status] = await once(child, 'close');
   if (status !== 0) {
     rmSync(outdir, { recursive: true, force: true });
-    throw new StartError(`Cannot bundle ${main}: ${stripVTControlCharacters(output).trim().slice(0, 2_000)}`);
+    const text = stripVTControlCharacters(output.join(''));
+    throw new StartError(`Cannot bundle ${main}: ${text.trim().slice(0, 2_000)}`);
   }
 }

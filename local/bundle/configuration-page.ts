@@ -119,8 +119,6 @@ function typeOf(node: SchemaNode): string {
     case 'integer':
     case 'number':
       return `${node.type}${rangeOf(node)}`;
-    case 'string':
-      return 'string';
     case 'array':
       if (node.items?.enum) return `list of ${typeOf(node.items)}`;
       return `list${node.maxItems === undefined ? '' : `, up to ${inThousands(node.maxItems)}`}`;
