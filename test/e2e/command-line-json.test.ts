@@ -64,6 +64,7 @@ const COMMANDS: Readonly<Record<string, readonly [args: readonly string[], print
   export: [[EXPORT], { file: EXPORT }],
   restore: [[EXPORT, '--dry-run'], { file: EXPORT }],
   'backups held': [[], { held: [] }],
+  'backups hold': [['none.jsonl.gz'], failure('not-found')],
   'backups release': [['none.jsonl.gz'], failure('not-found')],
   'shards list': [[], { shards: some }],
   'shards resize': [['--count', '2', '--dry-run'], { valid: true }],
