@@ -105,6 +105,7 @@ export class Supervisor {
       endHandover = resolve;
     });
     this.#handover = { ended, end: endHandover };
+    edge.handover.deferAccepts();
     // A stand-in's connection keeps the first from exiting, so elsewhere nothing would show that its clients are gone.
     if (first.servesClients && process.platform === 'linux') {
       const standIn = await edge.startStandIn();

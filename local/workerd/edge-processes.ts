@@ -17,6 +17,7 @@ import {
   replaceUnixSocket,
   type SharedSocket,
 } from './shared-port.ts';
+import { deferAccept } from './socket-calls.ts';
 import type { StateFolder } from './state-folder.ts';
 import { redisSocketName, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
 
@@ -186,6 +187,13 @@ export class EdgeProcesses {
       (i) => socketName(0, i),
       await (isShared ? this.#openShared() : openExclusiveSockets(host, this.#ports[0] ?? 0)),
     );
+  }
+
+  /** A drain closes an accepted connection whose first request is still on its way, so such ones must stay in the kernel. */
+  deferAccepts(): void {
+    for (const sockets of this.#sockets.values())
+      for (const [name, { fd, isOpen }] of Object.entries(sockets))
+        if (isOpen && name.startsWith(socketName(0))) deferAccept(fd);
   }
 
   /** Returns the number of a further process without objects, which is to listen on the sockets of the first. */

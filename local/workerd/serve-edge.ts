@@ -71,7 +71,10 @@ export interface ServedEdge {
   readonly control: Control;
   readonly files: DamagedFiles;
   /** These need a `generation`. */
-  readonly handover: Pick<EdgeProcesses, 'keepFirstSockets' | 'copySockets' | 'detachSockets'>;
+  readonly handover: Pick<
+    EdgeProcesses,
+    'deferAccepts' | 'keepFirstSockets' | 'copySockets' | 'detachSockets'
+  >;
   /** Starts a process that serves the clients of the first, without its objects. */
   startStandIn(): Promise<ServedProcess & { readonly number: number }>;
   /** The size of the slices on disk. */

@@ -1,7 +1,10 @@
 // `roundel restart`. The drain limit is an hour, so whatever holds up the old processes fails the test.
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { expect, it, type TestContext } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
 import { commandOf, isRunning, parentOf } from '../../local/workerd/process-table.ts';
@@ -94,6 +97,30 @@ async function restartsUnderLoad(processes: number, test: TestContext) {
 it('replaces three processes, and fails no request', ON_LINUX, (test) => restartsUnderLoad(3, test));
 
 it.for([1, 2])('does so with %i, where the objects share a process with clients', SLOW, restartsUnderLoad);
+
+it(
+  'serves a connection that opens during a restart, and sends its request afterwards',
+  SLOW,
+  async (test) => {
+    const { port, held, call, restart } = await startService(test, { args: ['--processes', '1'] });
+    const webSocket = await openWebSocket(port);
+    const download = call('/held/one');
+    const response = await waitUntil(() => held.shift());
+    const restarted = restart();
+    await waitUntil(() => webSocket.frames() === RESTART_FRAME);
+    // Only the stand-in accepts at this point, and it drains when the successor is ready.
+    const late = connect(port, '127.0.0.1');
+    const received = text(late);
+    await once(late, 'connect');
+    const onStandIn = await openWebSocket(port);
+    response.end('done');
+    await download;
+    expect(await restarted).toEqual(RESTARTED);
+    await waitUntil(() => onStandIn.frames() === RESTART_FRAME);
+    late.write('GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
+    expect(await received).toMatch(/^HTTP\/1.1 200/);
+  },
+);
 
 it('reads .dev.vars again, and keeps the environment unless it is told to replace it', SLOW, async (test) => {
   const { folder, configFile, call, restart } = await startService(test, { env: { FROM_ENV: 'a' } });

@@ -1,0 +1,14 @@
+// System calls on listening sockets that Node lacks, made by `perl`. They need Linux, block, and return false on failure.
+import { spawnSync } from 'node:child_process';
+
+/** `shutdown(fd, SHUT_RD)` ends listening for all who hold the socket. */
+export const stopListening = (fd: number): boolean => callOn(fd, 'shutdown(S, 0)');
+
+/** With TCP_DEFER_ACCEPT, the kernel keeps a new connection until its first bytes arrive, for up to 30 s. */
+export const deferAccept = (fd: number): boolean => callOn(fd, 'setsockopt(S, 6, 9, 30)');
+
+function callOn(fd: number, call: string): boolean {
+  if (process.platform !== 'linux') return false;
+  const script = `open(S, "<&=3") && ${call} or exit 1`;
+  return spawnSync('perl', ['-e', script], { stdio: ['ignore', 'ignore', 'ignore', fd] }).status === 0;
+}
