@@ -1,5 +1,5 @@
 // `{ "secret": "NAME" }`, which the configuration has in place of a credential. The reference is what gets stored, compared
-// and shown. Only the code that uses the credential resolves it (core/config/schema/resolve-secret.ts).
+// and shown. Only the code that uses the credential resolves it (core/config/values/resolve-secret.ts).
 
 export interface SecretReference {
   readonly secret: string;

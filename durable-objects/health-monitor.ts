@@ -7,8 +7,8 @@ import { healthMonitor } from '../core/config/named-objects.ts';
 import type { Discovery, KvDiscovery } from '../core/config/schema/discovery-schema.ts';
 import { checksOf, vantagesOf } from '../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../core/config/schema/health-schema.ts';
-import { jsonEquals } from '../core/config/schema/json.ts';
 import type { Pool } from '../core/config/schema/schema.ts';
+import { jsonEquals } from '../core/config/values/json.ts';
 import {
   type DiscoveredBackend,
   isDiscovered,

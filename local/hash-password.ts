@@ -3,7 +3,7 @@ import { pbkdf2Sync, randomBytes } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { Command } from 'commander';
-import { ITERATIONS_MAX } from '../core/config/schema/password-hash.ts';
+import { ITERATIONS_MAX } from '../core/config/values/password-hash.ts';
 
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;

@@ -2,7 +2,7 @@
 // existing Worker needs.
 import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
-import { REGIONS, type Region } from '../core/config/schema/regions.ts';
+import { REGIONS, type Region } from '../core/config/values/regions.ts';
 import { addOrigins, createProject } from './init/create-project.ts';
 import { instructionsFor } from './init/existing-worker.ts';
 import { reportOf } from './init/report.ts';

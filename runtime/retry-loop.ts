@@ -1,7 +1,7 @@
 // The retry loop of all calls to a shard (a group of replicas with one primary), from the Worker and from Durable
 // Objects, including failover to another replica. It calls the primary or the nearest replica first, then the replica
 // that a rejection names, until the deadline. core/sharding/group-call.ts decides what follows each failure.
-import { hostRegionOf } from '../core/config/schema/regions.ts';
+import { hostRegionOf } from '../core/config/values/regions.ts';
 import { regionDistanceKm } from '../core/load-balancing/selection/region-distance.ts';
 import type { AdaptiveTimeout, CallGate, Ticket } from '../core/overload/call-gate.ts';
 import type { Random } from '../core/random.ts';

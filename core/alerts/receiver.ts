@@ -1,8 +1,8 @@
 // A receiver is a webhook from the configuration's `alerts` list. This file defines its identity and resolves its
 // secret references.
 
-import type { SecretResolver } from '../config/schema/resolve-secret.ts';
 import type { Config } from '../config/schema/schema.ts';
+import type { SecretResolver } from '../config/values/resolve-secret.ts';
 import { labelOf } from '../secret-reference.ts';
 
 export type Receiver = Readonly<Omit<Config['alerts'][number], 'events'>> & {

@@ -1,9 +1,9 @@
 // Lists the fields of a configuration that may hold a secret reference (`{"secret": "NAME"}`), and finds the references
 // that cannot be resolved from the Worker's bindings.
 import { isSecretReference, type TextOrSecret } from '../secret-reference.ts';
-import type { Path } from './schema/refuse.ts';
-import { resolveSecret, type SecretKind } from './schema/resolve-secret.ts';
 import type { Config } from './schema/schema.ts';
+import type { Path } from './values/refuse.ts';
+import { resolveSecret, type SecretKind } from './values/resolve-secret.ts';
 
 export interface CredentialField {
   readonly path: Path;

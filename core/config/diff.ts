@@ -1,6 +1,6 @@
 // The differences between two configuration documents, for people to read before they accept a change.
-import { formatPath } from './schema/field-error.ts';
-import { getOwn, isJsonObject, jsonEquals } from './schema/json.ts';
+import { formatPath } from './values/field-error.ts';
+import { getOwn, isJsonObject, jsonEquals } from './values/json.ts';
 
 export interface ConfigChange {
   /** Such as `pools.web.backends[a].weight`: list items with an `id` are named by it. */

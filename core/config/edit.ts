@@ -2,10 +2,10 @@
 // object that stores the configuration) then validates the result and stores it as a new version, in the same step.
 
 import { mergePatch } from './merge-patch.ts';
-import type { FieldError } from './schema/field-error.ts';
-import { formatPath } from './schema/field-error.ts';
-import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from './schema/json.ts';
 import type { BackendDocument, BackendState, ConfigDocument, PoolDocument } from './schema/schema.ts';
+import type { FieldError } from './values/field-error.ts';
+import { formatPath } from './values/field-error.ts';
+import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from './values/json.ts';
 
 export type ConfigEdit =
   | { readonly type: 'replace'; readonly document: unknown }

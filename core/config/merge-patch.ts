@@ -1,6 +1,6 @@
 // JSON Merge Patch (RFC 7396 §2): members of the patch replace those of the target, and null removes them. A patch
 // that is not an object replaces the whole target.
-import { isJsonObject } from './schema/json.ts';
+import { isJsonObject } from './values/json.ts';
 
 /**
  * Changes neither argument; parts without a patch are shared. Members are created as own properties, so a patch with

@@ -1,7 +1,7 @@
 // Returns stubs for the Durable Objects that are addressed by name: the singletons and the health monitors. An object
 // stays in the region that its first caller's location hint chose, so all callers must give the same hint.
 import { VANTAGE_DEFAULT } from './schema/health-checks.ts';
-import { REGIONS, type Region } from './schema/regions.ts';
+import { REGIONS, type Region } from './values/regions.ts';
 
 /** The part of a Durable Object namespace that is needed here. */
 interface Namespace {

@@ -3,8 +3,8 @@
 // deep nesting.
 import { type ParseErrorCode, parse, visit } from 'jsonc-parser';
 import { decodeText } from '../decode-text.ts';
-import { type FieldError, formatPath } from './schema/field-error.ts';
-import { isJsonObject, type JsonObject } from './schema/json.ts';
+import { type FieldError, formatPath } from './values/field-error.ts';
+import { isJsonObject, type JsonObject } from './values/json.ts';
 
 /** Far deeper than any valid document. Thousands of levels would overflow the stack of recursive code. */
 const DEPTH_MAX = 64;

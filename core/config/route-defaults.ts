@@ -1,8 +1,9 @@
 // Merges `routeDefaults` under each route: objects by key, lists replaced, null removes. The route's schema defines
 // which fields there are and where null is a value, so a new field needs nothing here.
-import { getOwn, isJsonObject, type JsonObject } from './schema/json.ts';
-import type { Path } from './schema/refuse.ts';
+
 import { formsOf, type JsonSchema, routeJsonSchema } from './schema/route-json-schema.ts';
+import { getOwn, isJsonObject, type JsonObject } from './values/json.ts';
+import type { Path } from './values/refuse.ts';
 
 /**
  * For each field that a route may set itself, the defaults that it then does not inherit, because they would conflict.

@@ -1,9 +1,10 @@
 // Redacts the fields of a configuration that may hold credentials as plain text, for API callers other than the admin,
 // and rejects writes that contain the redaction marker. References to the Worker's secrets are handled in
 // credential-fields.ts.
-import { type FieldError, formatPath } from './schema/field-error.ts';
-import { isJsonObject } from './schema/json.ts';
+
 import type { ConfigDocument } from './schema/schema.ts';
+import { type FieldError, formatPath } from './values/field-error.ts';
+import { isJsonObject } from './values/json.ts';
 
 /** Writes that contain it are refused, so it must not be a value that a real configuration has, as "[redacted]" may be. */
 export const REDACTED = '[redacted-by-roundel]';

@@ -2,7 +2,7 @@
 // module sets it while it loads, and the Directory (the singleton object that stores the configuration), which runs the
 // same module, applies it.
 import { hashKey } from '../sharding/key-hash.ts';
-import { isJsonObject } from './schema/json.ts';
+import { isJsonObject } from './values/json.ts';
 
 export class ShippedConfig {
   #text: string | null = null;

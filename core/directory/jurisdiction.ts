@@ -9,7 +9,7 @@ import {
   type Jurisdiction,
   type Region,
   regionWithin,
-} from '../config/schema/regions.ts';
+} from '../config/values/regions.ts';
 import { unusableJurisdiction } from './refusals.ts';
 
 /** The bindings of Roundel's Durable Object namespaces. */

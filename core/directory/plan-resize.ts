@@ -2,9 +2,9 @@
 // yet), or a resharding job. It rejects a resize if a job is running or the data would not fit.
 import type { DiskSpace, ResizePreview } from '../api/shard-job.ts';
 import type { ConfigEdit } from '../config/edit.ts';
-import type { FieldError } from '../config/schema/field-error.ts';
-import { jsonEquals } from '../config/schema/json.ts';
 import type { ShardsOfState } from '../config/validate/shards-of-state.ts';
+import type { FieldError } from '../config/values/field-error.ts';
+import { jsonEquals } from '../config/values/json.ts';
 import { costOf, diskCostOf, type Sizes, tooFewShards } from '../resharding/job/capacity.ts';
 import { diskShortage } from '../resharding/job/disk-space.ts';
 import type { ReshardingJob } from '../resharding/job/job.ts';

@@ -1,7 +1,7 @@
 // Decides how the Directory (the singleton object that stores the configuration and shard map) recovers from the loss
 // or rollback of its storage. Two other objects, the witnesses, keep a copy of its record, and a change is confirmed
 // once one of them has it. So either witness may be behind, and finding the newest copy takes both.
-import { defaultRegions, type Region } from '../config/schema/regions.ts';
+import { defaultRegions, type Region } from '../config/values/regions.ts';
 import { isNewer, isSameOrDescendant, type Position } from './position.ts';
 
 /** Names of ShardReplica objects. They must never change: an empty Directory knows nothing else. */

@@ -1,8 +1,8 @@
 // The backends that service discovery has found for a pool, and how they join its configured backends.
 // The list is state, like health: it is in no version of the configuration.
 import { VANTAGE_DEFAULT, vantagesOf } from '../config/schema/health-checks.ts';
-import { type OriginUrl, parseOriginUrl } from '../config/schema/origin-url.ts';
 import type { Backend, Config, Pool } from '../config/schema/schema.ts';
+import { type OriginUrl, parseOriginUrl } from '../config/values/origin-url.ts';
 import { canonicalIp } from '../http/ip.ts';
 import { hashKey } from '../sharding/key-hash.ts';
 

@@ -1,7 +1,7 @@
 // The status check for secrets: reports those that the configuration refers to and the Worker cannot use.
 import { type UnusableSecret, unusableSecrets } from '../config/credential-fields.ts';
-import { formatPath } from '../config/schema/field-error.ts';
-import { SECRET_ADVICE } from '../config/schema/resolve-secret.ts';
+import { formatPath } from '../config/values/field-error.ts';
+import { SECRET_ADVICE } from '../config/values/resolve-secret.ts';
 import { counted, plain } from '../text/plain-text.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 

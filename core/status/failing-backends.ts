@@ -1,7 +1,7 @@
 // Finds the backends of a pool that fail far more often than their peers, from the attempts of all isolates. Each isolate
 // may see too few of them to eject a backend, and an ejection ends while the backend still fails.
 import type { Config, Pool } from '../config/schema/schema.ts';
-import { HASHING } from '../config/schema/strategy-types.ts';
+import { HASHING } from '../config/values/strategy-types.ts';
 import { type Attempts, isFarWorse } from '../load-balancing/health/far-worse.ts';
 import type { StatsSeen } from './status-inputs.ts';
 

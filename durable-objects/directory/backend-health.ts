@@ -2,8 +2,8 @@
 // vantages (probe locations). It also collects passive health checks ("proofs": a backend has just served a client
 // successfully) from the edges, so that the monitors can skip probes, and the backends that discovery finds.
 import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
-import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import { jsonEquals } from '../../core/config/values/json.ts';
 import { monitorVantagesOf } from '../../core/discovery/discovered-backends.ts';
 import type { Findings } from '../../core/discovery/lookup-state.ts';
 import type { HealthStatus, SnapshotRequest } from '../interfaces/directory.ts';

@@ -1,8 +1,9 @@
 // Lets the Directory (the singleton that stores the configuration) apply the configuration file that is bundled with
 // the Worker. Each content is applied once, so that redeploying the same file keeps what the API has changed since.
 // Only the file in the Directory's own code counts, not that in edges of another deployment.
-import type { FieldError } from '../../core/config/schema/field-error.ts';
+
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import type { MetaStore } from './meta-store.ts';
 

@@ -3,7 +3,7 @@
 // the change needs one, and waits until a witness (an object with a backup of the Directory's state) has it.
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
-import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
 import { type StatedShards, statedAs } from '../../core/resharding/job/requested-layout.ts';
 import type { ChangeReply, ChangeRequest } from '../interfaces/directory.ts';

@@ -3,9 +3,9 @@
 // rebuilt (core/directory). It also recovers from that copy if the Directory's storage was lost or rolled back.
 
 import { healthMonitor, homeOf } from '../../core/config/named-objects.ts';
-import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { defaultShards, requestedShards } from '../../core/config/validate/shards-of-state.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import { isNamespace, missingBindingsOf } from '../../core/directory/missing-bindings.ts';
 import { hasHigherNumbers, type RunningNumbers } from '../../core/directory/witnesses.ts';
 import { withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';

@@ -2,8 +2,8 @@
 // notified of a configuration change. An entry is written together with the change and removed when the monitor has
 // replied. Monitors always get the current definition, so repeated and late deliveries do no harm.
 
-import { jsonEquals } from '../../core/config/schema/json.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
+import { jsonEquals } from '../../core/config/values/json.ts';
 import { monitorVantagesOf } from '../../core/discovery/discovered-backends.ts';
 import type { HealthMonitorRpc } from '../interfaces/health-monitor.ts';
 import type { Current } from './current-config.ts';

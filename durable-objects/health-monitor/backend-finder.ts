@@ -1,7 +1,7 @@
 // A health monitor's part in service discovery: it repeats the pool's lookup, and reports to the Directory what has
 // changed. Its state is stored, so hibernation and restarts lose nothing.
 import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
-import { jsonEquals } from '../../core/config/schema/json.ts';
+import { jsonEquals } from '../../core/config/values/json.ts';
 import type { DiscoveredBackend } from '../../core/discovery/discovered-backends.ts';
 import {
   afterContact,

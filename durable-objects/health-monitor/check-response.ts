@@ -1,6 +1,7 @@
 // Compares a backend's response to a health check with the configured `expect`: status, headers and body text.
-import { parseStatusRange } from '../../core/config/schema/field-rules.ts';
+
 import type { ProbeCheck } from '../../core/config/schema/health-checks.ts';
+import { parseStatusRange } from '../../core/config/values/field-rules.ts';
 import { compileGlob } from '../../core/glob.ts';
 
 export interface ProbeResponse {

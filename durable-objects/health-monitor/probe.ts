@@ -3,8 +3,8 @@
 
 import { checksOf, type ResolvedCheck, VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
 import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
-import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
 import type { Pool } from '../../core/config/schema/schema.ts';
+import { SecretResolver } from '../../core/config/values/resolve-secret.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newTransportLimits, type TransportLimits } from '../../core/origins/transport.ts';

@@ -1,8 +1,9 @@
 // Sends the request of one health check to a backend, and follows redirects as long as they stay at the backend.
-import { requestPathProblem } from '../../core/config/schema/field-rules.ts';
+
 import type { ResolvedCheck } from '../../core/config/schema/health-checks.ts';
-import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
-import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
+import { requestPathProblem } from '../../core/config/values/field-rules.ts';
+import type { OriginUrl } from '../../core/config/values/origin-url.ts';
+import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
 import type { TransportLimits } from '../../core/origins/transport.ts';
 import type { ProbeResponse } from './check-response.ts';

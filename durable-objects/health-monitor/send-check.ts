@@ -1,7 +1,7 @@
 // Sends one request of a health check over the same transport as client requests (core/origins/transport.ts): plain
 // `fetch`, a raw socket, or a "renamed" `fetch`, whose URL has the desired Host and which connects to the backend with
 // `resolveOverride`. It falls back to another transport if the platform refuses one.
-import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
+import type { OriginUrl } from '../../core/config/values/origin-url.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,

@@ -2,7 +2,7 @@
 // header that differs from the URL. It reads the head of the response, and the beginning of the body if the check needs
 // it, and then closes the connection.
 import { connect } from 'cloudflare:sockets';
-import type { OriginUrl } from '../../core/config/schema/origin-url.ts';
+import type { OriginUrl } from '../../core/config/values/origin-url.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { requestHeadBytes } from '../../core/http/wire/request-head.ts';
 import type { ResponseHead } from '../../core/http/wire/response-head.ts';

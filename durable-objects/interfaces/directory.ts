@@ -8,8 +8,8 @@ import type { Retention, RetentionRequest } from '../../core/backup/retention.ts
 import type { ConfigDiff } from '../../core/config/diff.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
 import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
-import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import type { ConfigChange } from '../../core/directory/plan-config-change.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import type { DiscoveredByPool } from '../../core/discovery/discovered-backends.ts';

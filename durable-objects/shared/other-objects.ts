@@ -2,7 +2,7 @@
 // backups), Telemetry, the health monitors, and the replicas of a retired shard. All objects have the same environment.
 
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
-import type { Region } from '../../core/config/schema/regions.ts';
+import type { Region } from '../../core/config/values/regions.ts';
 import { isNamespace, missingBindingsOf, type ObjectBinding } from '../../core/directory/missing-bindings.ts';
 import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';

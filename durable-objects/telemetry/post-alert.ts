@@ -10,7 +10,7 @@ import {
   WEBHOOK_TIMEOUT_MS,
   webhookOf,
 } from '../../core/alerts/webhook.ts';
-import { SecretResolver } from '../../core/config/schema/resolve-secret.ts';
+import { SecretResolver } from '../../core/config/values/resolve-secret.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';
 
 const RESPONSE_BYTES_MAX = 300;

@@ -1,8 +1,8 @@
 // The CLI commands that add, remove, drain, disable or enable one backend. The edge applies each to the current
 // configuration, so none undoes another change.
 import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
-import { jsonEquals } from '../../core/config/schema/json.ts';
-import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
+import { jsonEquals } from '../../core/config/values/json.ts';
+import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { ApiError, type BackendAction } from '../../worker/api/client.ts';
 import { faultLines, ifVersion, previewText, throwRefusal } from './config.ts';

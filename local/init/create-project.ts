@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { Region } from '../../core/config/schema/regions.ts';
+import type { Region } from '../../core/config/values/regions.ts';
 import { type Origins, originsConfig } from '../start/origins-config.ts';
 import { type Manifest, manifestIn, specIn } from './manifest.ts';
 import { ownDependency, repack } from './own-dependency.ts';

@@ -1,7 +1,7 @@
 // Reads a package.json and looks up its dependencies, for `roundel init`.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isJsonObject } from '../../core/config/schema/json.ts';
+import { isJsonObject } from '../../core/config/values/json.ts';
 import { sentenceOf } from '../support/start-error.ts';
 
 type Entries = Readonly<Record<string, string>>;

@@ -1,8 +1,8 @@
 // The configuration that `--origin` stands for in `roundel start` and `roundel init`: one balanced, health-checked and
 // cached pool. It assumes as little as possible about the origins.
 import { type Command, InvalidArgumentError } from 'commander';
-import { parseHostAndPort, parseOriginUrl } from '../../core/config/schema/origin-url.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { parseHostAndPort, parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { parseIp } from '../../core/http/ip.ts';
 import { StartError } from '../support/start-error.ts';
 

@@ -2,7 +2,7 @@
 // file that was found damaged or moved aside, and restarts the process with the Durable Objects if a check of a
 // suspected file may help.
 import { VANTAGE_DEFAULT } from '../../core/config/schema/health-checks.ts';
-import { REGIONS } from '../../core/config/schema/regions.ts';
+import { REGIONS } from '../../core/config/values/regions.ts';
 import { clientOf } from '../workerd/call-edge.ts';
 import { ownerOf } from '../workerd/object-files.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';

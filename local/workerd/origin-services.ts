@@ -1,8 +1,9 @@
 // Gives backends that get another Host header an `external` service of workerd, through which the edge reaches them
 // with less CPU time (worker/data-plane/origin/send-by-service.ts). A service resolves its address once, at the start.
 // So backends with a DNS name have none, nor those that are added later; the connection pool serves them, and all TLS.
-import { parseOriginUrl } from '../../core/config/schema/origin-url.ts';
+
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { isAddress, serviceNameOf } from '../../core/origins/transport.ts';
 import { text } from './capnp-text.ts';
 

@@ -1,7 +1,7 @@
 // The service at which all workerd processes ask for room before they write a slice, and report the slices that they
 // use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it.
 import { statfs } from 'node:fs/promises';
-import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/schema/slices-limit.ts';
+import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/values/slices-limit.ts';
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import { type Control, clientOf } from './call-edge.ts';
 import { SliceFolder } from './slice-folder.ts';

@@ -1,8 +1,8 @@
 // A crawler against the whole product: what is stored meanwhile, what operators see, and what keeps working.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { adviceFor } from '../../core/cache/not-cached-reasons.ts';
-import { CRAWL_THRESHOLD_MIN as THRESHOLD } from '../../core/config/schema/crawl-threshold.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { CRAWL_THRESHOLD_MIN as THRESHOLD } from '../../core/config/values/crawl-threshold.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { requestEdge } from './request-edge.ts';

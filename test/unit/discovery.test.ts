@@ -2,9 +2,9 @@
 // how discovered backends join a configuration and an edge's snapshot.
 import { describe, expect, it } from 'vitest';
 import { type DnsDiscovery, discoverySchema } from '../../core/config/schema/discovery-schema.ts';
-import { backendId } from '../../core/config/schema/names.ts';
 import { configSchema } from '../../core/config/schema/schema.ts';
 import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { backendId } from '../../core/config/values/names.ts';
 import { warningsAbout } from '../../core/config/warnings/warnings.ts';
 import {
   type Hold,

@@ -3,7 +3,7 @@ import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
 import { JOURNAL_BATCH } from '../../core/cache/admission/admission.ts';
 import { QUIET_MS } from '../../core/cache/admission/crawl-detector.ts';
-import { CRAWL_THRESHOLD_MIN as THRESHOLD } from '../../core/config/schema/crawl-threshold.ts';
+import { CRAWL_THRESHOLD_MIN as THRESHOLD } from '../../core/config/values/crawl-threshold.ts';
 import { httpEntryKey } from '../../core/sharding/entry-key.ts';
 import { shardOfKey } from '../../core/sharding/key-owners.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';

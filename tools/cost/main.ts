@@ -1,7 +1,7 @@
 // `npm run cost -- --rps 100 --hit-ratio 0.9`: what a deployment on Cloudflare costs a month. The bill goes to stdout, progress
 // to stderr.
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CRAWL_THRESHOLD_MAX } from '../../core/config/schema/crawl-threshold.ts';
+import { CRAWL_THRESHOLD_MAX } from '../../core/config/values/crawl-threshold.ts';
 import { type Bill, computeBill } from './bill.ts';
 import { billTable } from './bill-table.ts';
 import { type Measured, readMeasured, writeMeasured } from './measure/measured-file.ts';

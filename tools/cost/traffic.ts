@@ -1,6 +1,6 @@
 // The traffic model: the traffic that a bill is for, and the rate of each operation in it.
 
-import { DEFAULT_CRAWL_THRESHOLD } from '../../core/config/schema/crawl-threshold.ts';
+import { DEFAULT_CRAWL_THRESHOLD } from '../../core/config/values/crawl-threshold.ts';
 import {
   ACTIVE_MS,
   BATCH_FROM,

@@ -1,6 +1,6 @@
 // Extracts and decodes the path parameters of an admin API request. "%2F" stays inside its segment. Text that is not
 // percent-encoded UTF-8 is rejected, not taken literally.
-import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import { invalid } from './problem.ts';
 
 /** `template`: "/v1/pools/{pool}"; `rawPath` must match it. Throws 422 that names each bad segment. */

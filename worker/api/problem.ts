@@ -1,5 +1,5 @@
 // The control plane's errors as problem+json (RFC 9457), each with a stable code.
-import type { FieldError } from '../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 
 /** Status and title by code. Programs may rely on the code. */
 const PROBLEMS = {

@@ -1,8 +1,8 @@
 // Parses and validates the query string of an admin API request. Unknown parameters are ignored, since clients add
 // cache busters and tracing ids. Near misses of real ones are rejected: ignoring `dry_run` would carry out the change.
 import type { z } from 'zod';
-import { formatPath } from '../../core/config/schema/field-error.ts';
 import { fieldErrorsOf, PLAIN_MESSAGES } from '../../core/config/validate/schema-errors.ts';
+import { formatPath } from '../../core/config/values/field-error.ts';
 import { closestName, isSameName } from '../../core/text/near-miss.ts';
 import { invalid } from './problem.ts';
 

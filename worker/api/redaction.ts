@@ -3,9 +3,9 @@
 
 import type { ConfigVersion } from '../../core/api/config.ts';
 import type { Stats } from '../../core/api/telemetry.ts';
-import { isJsonObject } from '../../core/config/schema/json.ts';
 import type { Route } from '../../core/config/schema/schema.ts';
 import { REDACTED, redactConfig, redactWarning } from '../../core/config/secrets.ts';
+import { isJsonObject } from '../../core/config/values/json.ts';
 import type { EventRecord } from '../../core/events/event.ts';
 import { isListed } from '../../core/glob.ts';
 import { decodedOnce } from '../../core/http/named-values.ts';

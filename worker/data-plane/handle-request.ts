@@ -4,7 +4,7 @@
 import type { Target } from '../../core/http/url/target.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
-import { startSpeculativeLookup } from './cache/speculative-lookup.ts';
+import { startSpeculativeLookup } from './cache/lookup/speculative-lookup.ts';
 import { explainToken, recordByToken } from './decisions/start-explanation.ts';
 import { recordRequest } from './diagnostics/record-request.ts';
 import { acceptTarget } from './request/accept-target.ts';

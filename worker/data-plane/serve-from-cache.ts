@@ -3,11 +3,11 @@
 import { isSliced } from '../../core/cache/storing/slices.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
-import { respondFromCache } from './cache/build-response.ts';
-import { lookUpInCache } from './cache/cache-lookup.ts';
 import { cacheDecisionOf } from './cache/cache-result.ts';
-import { refreshInBackground } from './cache/refresh.ts';
-import { freeCopiedBody } from './cache/stored-body.ts';
+import { refreshInBackground } from './cache/fill/refresh.ts';
+import { lookUpInCache } from './cache/lookup/tiered-lookup.ts';
+import { respondFromCache } from './cache/response/build-response.ts';
+import { freeCopiedBody } from './cache/response/stored-body.ts';
 import { cacheLocationOf } from './decisions/explanation.ts';
 import type { EdgeError } from './request/edge-error.ts';
 import type { RequestContext } from './request/request-context.ts';

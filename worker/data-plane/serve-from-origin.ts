@@ -2,12 +2,12 @@
 // backend, and stores it while it streams to the client.
 import { isSliced } from '../../core/cache/storing/slices.ts';
 import { selectPool } from './attempts/select-pool.ts';
-import { startBackgroundFill } from './cache/background-fill.ts';
-import { noteHead, noteStale, respondFromOrigin, respondFromStale } from './cache/build-response.ts';
-import { forward } from './cache/forward.ts';
-import { invalidate } from './cache/invalidate.ts';
-import { holdLease } from './cache/lease.ts';
-import { store, storeRevalidated } from './cache/store.ts';
+import { holdLease } from './cache/coalescing/lease.ts';
+import { startBackgroundFill } from './cache/fill/background-fill.ts';
+import { invalidate } from './cache/fill/invalidate.ts';
+import { store, storeRevalidated } from './cache/fill/store.ts';
+import { forward } from './cache/forward/forward.ts';
+import { noteHead, noteStale, respondFromOrigin, respondFromStale } from './cache/response/build-response.ts';
 import { reportDroppedHeaders, reportIgnoredAddress } from './request/report-address.ts';
 import type { MissHandler } from './slices/sliced-request.ts';
 

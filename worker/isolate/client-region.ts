@@ -17,7 +17,7 @@ interface PlatformLocation {
   readonly longitude?: unknown;
 }
 
-/** A name of core/config/schema/regions.ts, or a continent; null if unknown. */
+/** A name of core/config/values/regions.ts, or a continent; null if unknown. */
 export function clientRegion({ region, request }: ClientLocation): string | null {
   if (region !== undefined) return region;
   const { continent, latitude, longitude } = (request?.cf ?? {}) as PlatformLocation;

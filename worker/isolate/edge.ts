@@ -69,7 +69,7 @@ export interface Edge {
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;
-  /** When the request began that keeps the isolate warm, and a recent key of each replica group (cache/keep-warm.ts). */
+  /** When the request began that keeps the isolate warm, and a recent key of each replica group (keep-warm.ts). */
   readonly warm: {
     since: number;
     readonly groups: Map<string, { readonly key: string; readonly usedAt: number }>;

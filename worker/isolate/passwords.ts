@@ -1,7 +1,7 @@
 // Verifies HTTP Basic credentials (RFC 7617) for routes with `basicAuth`. PBKDF2 is expensive, so the isolate caches
 // the results, and budgets per client and per isolate limit the hashing. When the isolate's is spent, clients that sent
 // no wrong password may be throttled too.
-import { type PasswordHash, parsePasswordHash } from '../../core/config/schema/password-hash.ts';
+import { type PasswordHash, parsePasswordHash } from '../../core/config/values/password-hash.ts';
 import { isSameText } from '../../core/same-text.ts';
 import {
   type PasswordAttempt,

@@ -3,8 +3,8 @@
 import * as z from 'zod';
 import { anyQueryMark } from '../../core/cache/purging/purge-marks.ts';
 import { rewrittenUnder, rewrittenUrls } from '../../core/config/routing/rewritten-urls.ts';
-import type { FieldError } from '../../core/config/schema/field-error.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { FieldError } from '../../core/config/values/field-error.ts';
 import { parseTarget, type Target } from '../../core/http/url/target.ts';
 import { targetProblem } from '../../core/http/url/target-messages.ts';
 import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url/url-prefix.ts';
@@ -14,7 +14,7 @@ import type { PurgeSelection } from '../../core/purging/purge-selection.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../core/sharding/entry-key.ts';
 import type { Role } from '../api/auth.ts';
 import { invalid, Problem } from '../api/problem.ts';
-import { keysOfUrl } from '../data-plane/cache/keys-of-url.ts';
+import { keysOfUrl } from '../data-plane/cache/fill/keys-of-url.ts';
 
 const SELECTED_MAX = 1_000;
 

@@ -1,9 +1,9 @@
 // Adds to a configuration's errors what to write instead, with an example. It runs only for an invalid document, and
 // this folder builds nothing before that.
 import * as z from 'zod';
-import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path } from '../schema/refuse.ts';
+import { type FieldError, formatPath, parsePath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { Path } from '../values/refuse.ts';
 import {
   completed,
   converted,

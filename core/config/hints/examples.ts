@@ -1,7 +1,7 @@
 // Builds a valid value for a field: from what the user wrote where possible, or else a sample. Every result has passed
 // the field's own schema.
 import * as z from 'zod';
-import { getOwn, isJsonObject } from '../schema/json.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
 import { FIELD_WORDS, isAmong, VALUE_WORDS } from './foreign-words.ts';
 import { quantityFor } from './quantities.ts';
 import {

@@ -1,7 +1,7 @@
 // Other servers take the URL of an auth service or a mirror in the rule itself. The nearest field for a URL is a backend
 // of the application's pool, and following that hint would send the site to the service.
-import { type FieldError, parsePath } from '../schema/field-error.ts';
-import { isJsonObject } from '../schema/json.ts';
+import { type FieldError, parsePath } from '../values/field-error.ts';
+import { isJsonObject } from '../values/json.ts';
 import { valueAt } from './schema-shapes.ts';
 
 const EXAMPLES = new Map<PropertyKey | undefined, string>([

@@ -1,9 +1,9 @@
 // Reads the structure of the configuration's zod schemas: which fields there are, and which forms a value may have.
 import * as z from 'zod';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path } from '../schema/refuse.ts';
 import { routeSchema } from '../schema/route-schema.ts';
 import { configSchema } from '../schema/schema.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { Path } from '../values/refuse.ts';
 
 export type Schema = z.core.$ZodType;
 

@@ -8,8 +8,8 @@ import { cookieValues, queryValues } from '../../http/named-values.ts';
 import type { Target } from '../../http/url/target.ts';
 import { isSameText } from '../../same-text.ts';
 import type { TextOrSecret } from '../../secret-reference.ts';
-import { resolveSecret } from '../schema/resolve-secret.ts';
 import type { Route } from '../schema/schema.ts';
+import { resolveSecret } from '../values/resolve-secret.ts';
 
 /**
  * Returns null if the request meets all conditions, otherwise the first that it does not meet, such as `header

@@ -1,10 +1,10 @@
 // The schema of session affinity (sticky sessions).
 
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import { type FieldError, formatPath } from './field-error.ts';
-import { cookieNameProblem } from './field-rules.ts';
-import { integer } from './ranges.ts';
+import { checkedString } from '../values/checked-string.ts';
+import { type FieldError, formatPath } from '../values/field-error.ts';
+import { cookieNameProblem } from '../values/field-rules.ts';
+import { integer } from '../values/ranges.ts';
 
 export const affinitySchema = z.strictObject({
   type: z

@@ -3,7 +3,7 @@
 
 import * as z from 'zod';
 import { IDLE_MS_DEFAULT } from '../../idle-limit.ts';
-import { decimal, integer } from './ranges.ts';
+import { decimal, integer } from '../values/ranges.ts';
 
 export const TIMEOUT_MS_MAX = 3_600_000;
 const milliseconds = integer(1, TIMEOUT_MS_MAX);

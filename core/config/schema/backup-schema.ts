@@ -1,7 +1,7 @@
 // The schema of the configuration's `backup` section: how often scheduled backups run, and how many are kept.
 
 import * as z from 'zod';
-import { decimal, integer } from './ranges.ts';
+import { decimal, integer } from '../values/ranges.ts';
 
 export const backupSchema = z
   .strictObject({

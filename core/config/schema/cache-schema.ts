@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { isToken } from '../../http/field-syntax.ts';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { integer } from './ranges.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { integer } from '../values/ranges.ts';
 import { addresses } from './site-rules-schema.ts';
 
 const parameter = z.string().min(1).max(128);

@@ -1,11 +1,11 @@
 // The schema of CORS: which other origins' scripts may read the responses of a route.
 
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { getOwn } from './json.ts';
-import { integer } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { getOwn } from '../values/json.ts';
+import { integer } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 const ORIGIN =
   /^[a-z][a-z\d+.-]*:\/\/(?:(?:\*\.)?[\w-]+(?:\.[\w-]+)*|\[[\da-f:]+\])(?::(?:[1-9]\d{0,4}|\*))?$/;

@@ -4,10 +4,10 @@ import * as z from 'zod';
 import { keyBytesProblem } from '../../entry-rules.ts';
 import { parseIp } from '../../http/ip.ts';
 import { NAMESPACE, NAMESPACE_MESSAGE } from '../../sharding/entry-key.ts';
-import { checkedString } from './checked-string.ts';
+import { checkedString } from '../values/checked-string.ts';
+import { parseHostAndPort, parseOriginUrl } from '../values/origin-url.ts';
+import { integer } from '../values/ranges.ts';
 import { originProblem } from './cors-schema.ts';
-import { parseHostAndPort, parseOriginUrl } from './origin-url.ts';
-import { integer } from './ranges.ts';
 
 const isAddress = (host: string): boolean => host.startsWith('[') || parseIp(host) !== null;
 

@@ -4,12 +4,12 @@ import { isPattern } from '../../glob.ts';
 import { isEdgeOnlyHeader, isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
 import { asOriginReads } from '../../http/forwarding/header-names.ts';
 import { AUTH_PLACEHOLDERS } from '../../site-rules/forward-auth.ts';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { poolName } from '../values/names.ts';
+import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from '../values/refuse.ts';
 import { headerValueForms } from './header-value-schema.ts';
-import { getOwn, isJsonObject } from './json.ts';
-import { poolName } from './names.ts';
-import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from './refuse.ts';
 import { MAY_BE_SECRET, secretSchema } from './secret-schema.ts';
 
 /** Despite their prefix, these name a user and not a hop. oauth2-proxy and traefik-forward-auth send them. */

@@ -1,7 +1,7 @@
 // The schema of a value in `setHeaders`.
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
 
 export const headerValueForms = (placeholders: readonly string[]) =>
   [

@@ -2,10 +2,10 @@
 // these fields are in health-rules.ts.
 
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { decimal, integer } from './ranges.ts';
-import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { decimal, integer } from '../values/ranges.ts';
+import { REGION_HOSTING_NOTE, REGIONS } from '../values/regions.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 export const PROBE_METHODS = ['GET', 'HEAD', 'OPTIONS'] as const;

@@ -1,7 +1,7 @@
 // The schema of a route's `match`: which requests the route takes.
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const valueGlob = checkedString(rules.valueGlobProblem, 'Value. `*` matches any characters.');

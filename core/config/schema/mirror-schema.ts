@@ -1,8 +1,8 @@
 // The schema of traffic mirroring: copies of a route's requests that go to another pool.
 
 import * as z from 'zod';
-import { poolName } from './names.ts';
-import { decimal } from './ranges.ts';
+import { poolName } from '../values/names.ts';
+import { decimal } from '../values/ranges.ts';
 
 export const mirrorSchema = z
   .strictObject({

@@ -2,9 +2,9 @@
 // fail.
 
 import * as z from 'zod';
-import { getOwn } from './json.ts';
-import { decimal, integer } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
+import { getOwn } from '../values/json.ts';
+import { decimal, integer } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 const EJECTION_MS_MAX = 86_400_000;
 const MAX_EJECTION_MS_DEFAULT = 300_000;

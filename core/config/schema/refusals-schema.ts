@@ -2,9 +2,9 @@
 // it), and how the edge then tries other backends.
 
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { integer } from './ranges.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { integer } from '../values/ranges.ts';
 
 export const refusalsSchema = z
   .strictObject({

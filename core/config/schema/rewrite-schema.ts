@@ -2,10 +2,10 @@
 
 import * as z from 'zod';
 import { rewritePathProblem, wildcardsNeeded } from '../../site-rules/rewrite.ts';
-import { checkedString } from './checked-string.ts';
-import { getOwn, isJsonObject } from './json.ts';
-import { integer } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
+import { checkedString } from '../values/checked-string.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { integer } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 export const rewriteSchema = z
   .strictObject({

@@ -3,16 +3,16 @@
 
 import * as z from 'zod';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { poolName } from '../values/names.ts';
+import { decimal } from '../values/ranges.ts';
 import { cacheSchema } from './cache-schema.ts';
-import { checkedString } from './checked-string.ts';
 import { corsSchema } from './cors-schema.ts';
-import * as rules from './field-rules.ts';
 import { forwardAuthSchema } from './forward-auth-schema.ts';
 import { headerValueForms } from './header-value-schema.ts';
 import { matchSchema } from './match-schema.ts';
 import { mirrorSchema } from './mirror-schema.ts';
-import { poolName } from './names.ts';
-import { decimal } from './ranges.ts';
 import { rewriteSchema } from './rewrite-schema.ts';
 import { MAY_BE_SECRET, secretSchema } from './secret-schema.ts';
 import {

@@ -2,6 +2,18 @@
 // docs/reference/configuration.md are derived from it (npm run docs). Rules between several fields are in cross-field.ts.
 
 import * as z from 'zod';
+import { checkedString } from '../values/checked-string.ts';
+import {
+  CRAWL_THRESHOLD_MAX,
+  CRAWL_THRESHOLD_MIN,
+  DEFAULT_CRAWL_THRESHOLD,
+} from '../values/crawl-threshold.ts';
+import * as rules from '../values/field-rules.ts';
+import { backendId, poolName, regionName } from '../values/names.ts';
+import { originUrlProblem } from '../values/origin-url.ts';
+import { decimal, integer } from '../values/ranges.ts';
+import { REGION_HOSTING_NOTE, REGIONS } from '../values/regions.ts';
+import { DEFAULT_SLICES_BYTES_MAX } from '../values/slices-limit.ts';
 import { affinitySchema } from './affinity-schema.ts';
 import {
   circuitBreakerSchema,
@@ -12,21 +24,13 @@ import {
   timeoutsSchema,
 } from './attempts-schema.ts';
 import { backupSchema } from './backup-schema.ts';
-import { checkedString } from './checked-string.ts';
-import { CRAWL_THRESHOLD_MAX, CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from './crawl-threshold.ts';
 import { discoverySchema } from './discovery-schema.ts';
-import * as rules from './field-rules.ts';
 import { healthSchema } from './health-schema.ts';
-import { backendId, poolName, regionName } from './names.ts';
-import { originUrlProblem } from './origin-url.ts';
 import { outlierSchema } from './outlier-schema.ts';
-import { decimal, integer } from './ranges.ts';
 import { redisSchema } from './redis-schema.ts';
 import { refusalsSchema } from './refusals-schema.ts';
-import { REGION_HOSTING_NOTE, REGIONS } from './regions.ts';
 import { type JsonSchema, ROUTE_DEFAULTS_DESCRIPTION, writtenRouteSchemas } from './route-json-schema.ts';
 import { routeSchema } from './route-schema.ts';
-import { DEFAULT_SLICES_BYTES_MAX } from './slices-limit.ts';
 import { slowStartSchema, strategySchema } from './strategy-schema.ts';
 import { accessLogSchema, alertsSchema } from './telemetry-schema.ts';
 

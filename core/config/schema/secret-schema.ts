@@ -1,8 +1,8 @@
 // The schema of a secret reference (`{"secret": "NAME"}`), and `orSecret` for configuration fields that accept either a
 // string or such a reference.
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import { secretNameProblem } from './resolve-secret.ts';
+import { checkedString } from '../values/checked-string.ts';
+import { secretNameProblem } from '../values/resolve-secret.ts';
 
 export const MAY_BE_SECRET = 'may be a [secret](reference/configuration.md#secrets)';
 

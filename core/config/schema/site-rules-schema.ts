@@ -4,13 +4,13 @@
 import * as z from 'zod';
 import { defaultStatus } from '../../site-rules/fixed-response.ts';
 import { locationProblem } from '../../site-rules/placeholders.ts';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { getOwn, isJsonObject } from './json.ts';
-import { passwordHashProblem } from './password-hash.ts';
-import { integer } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
-import { refuseRepeatedHeaders } from './refuse.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { passwordHashProblem } from '../values/password-hash.ts';
+import { integer } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
+import { refuseRepeatedHeaders } from '../values/refuse.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 import { keySources } from './strategy-schema.ts';
 

@@ -2,10 +2,10 @@
 // releases.
 
 import * as z from 'zod';
-import { getOwn, isJsonObject } from './json.ts';
-import { poolName } from './names.ts';
-import { decimal } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { poolName } from '../values/names.ts';
+import { decimal } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 const PERCENT = 100;
 /** Tolerance for rounding in sums such as 33.3 + 33.3 + 33.4. */

@@ -1,12 +1,12 @@
 // The schema and validation of a pool's load-balancing strategy and slow start.
 
 import * as z from 'zod';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { getOwn } from './json.ts';
-import { decimal, integer } from './ranges.ts';
-import type { Path, ReportIssue } from './refuse.ts';
-import { HASHING } from './strategy-types.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { getOwn } from '../values/json.ts';
+import { decimal, integer } from '../values/ranges.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
+import { HASHING } from '../values/strategy-types.ts';
 
 export const STRATEGY_TYPES = [
   'round-robin',

@@ -2,9 +2,9 @@
 
 import * as z from 'zod';
 import { ALERT_FORMATS } from '../../alert-formats.ts';
-import { checkedString } from './checked-string.ts';
-import * as rules from './field-rules.ts';
-import { decimal } from './ranges.ts';
+import { checkedString } from '../values/checked-string.ts';
+import * as rules from '../values/field-rules.ts';
+import { decimal } from '../values/ranges.ts';
 import { MAY_BE_SECRET, orSecret } from './secret-schema.ts';
 
 const name = z.string().min(1).max(256);

@@ -3,9 +3,9 @@
 // cross-field.ts does.
 
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
-import { getOwn } from '../schema/json.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Pool } from '../schema/schema.ts';
+import { getOwn } from '../values/json.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** `path` leads to the pool. O(1). */
 export function checkAttempts(pool: unknown, path: Path, refuse: ReportIssue): void {

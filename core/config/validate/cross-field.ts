@@ -3,17 +3,17 @@
 
 import { OBJECT_BYTES_DEFAULT } from '../schema/cache-schema.ts';
 import { checkCors } from '../schema/cors-schema.ts';
-import type { FieldError } from '../schema/field-error.ts';
-import { formatPath } from '../schema/field-error.ts';
 import { checkForwardAuth } from '../schema/forward-auth-schema.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import { parseOriginUrl } from '../schema/origin-url.ts';
 import { checkOutlier } from '../schema/outlier-schema.ts';
-import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from '../schema/refuse.ts';
 import { checkRewrite } from '../schema/rewrite-schema.ts';
 import { checkSiteRules } from '../schema/site-rules-schema.ts';
 import { checkSplit } from '../schema/split-schema.ts';
 import { checkStrategy } from '../schema/strategy-schema.ts';
+import type { FieldError } from '../values/field-error.ts';
+import { formatPath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { parseOriginUrl } from '../values/origin-url.ts';
+import { type Path, type ReportIssue, refuseRepeatedHeaders, refuseRepeatedNames } from '../values/refuse.ts';
 import { checkAttempts } from './attempts-rules.ts';
 import { checkHealth } from './health-rules.ts';
 import { checkFallbacks, refuseMissingPool } from './pool-references.ts';

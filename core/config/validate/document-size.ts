@@ -1,6 +1,6 @@
 // Rejects a configuration document that is too large to store.
 import { utf8Bytes } from '../../entry-rules.ts';
-import type { FieldError } from '../schema/field-error.ts';
+import type { FieldError } from '../values/field-error.ts';
 
 /** Measured as JSON text. The document must fit into one SQLite row (2 MB). */
 export const DOCUMENT_BYTES_MAX = 1_048_576;

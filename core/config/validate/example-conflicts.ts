@@ -1,8 +1,8 @@
 // Checks an example against the rules between fields, which the field's own schema does not know.
 import { withRouteDefaults } from '../route-defaults.ts';
-import { formatPath } from '../schema/field-error.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path } from '../schema/refuse.ts';
+import { formatPath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { Path } from '../values/refuse.ts';
 import { crossFieldErrors } from './cross-field.ts';
 import { errorsAsWritten } from './route-defaults-rules.ts';
 

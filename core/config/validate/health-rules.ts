@@ -1,9 +1,9 @@
 // Validates the fields of a pool's `health` (active health checks) against each other: timeouts must fit the interval,
 // and some response must be able to pass each check. The checks read the raw document, as cross-field.ts does.
 import { INTERVAL_MS_DEFAULT } from '../schema/health-schema.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import { type Path, type ReportIssue, refuseRepeatedHeaders } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import { type Path, type ReportIssue, refuseRepeatedHeaders } from '../values/refuse.ts';
 
 /** `path` leads to `health`. O(size of it). */
 export function checkHealth(health: unknown, path: Path, refuse: ReportIssue): void {

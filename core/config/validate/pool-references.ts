@@ -1,6 +1,6 @@
 // Checks references to pools: the pool must exist, and fallback pools must not form a cycle.
-import { getOwn, type JsonObject } from '../schema/json.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
+import { getOwn, type JsonObject } from '../values/json.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** The schema refuses names that are not text. */
 export function refuseMissingPool(pools: unknown, name: unknown, path: Path, refuse: ReportIssue): void {

@@ -2,11 +2,11 @@
 // reported once, at the path where it was written, and not for every route.
 import { utf8Bytes } from '../../entry-rules.ts';
 import { pathAsWritten, withRouteDefaults } from '../route-defaults.ts';
-import { type FieldError, formatPath, parsePath } from '../schema/field-error.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import { routeSchema } from '../schema/route-schema.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
+import { type FieldError, formatPath, parsePath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { fieldErrorsOf, PLAIN_MESSAGES } from './schema-errors.ts';
 
 /** Every route is validated, stored and compiled with its defaults, so the limit of the document does not bound them. */

@@ -2,10 +2,10 @@
 // and queries of the admin API. Messages that a schema defines itself are kept.
 
 import type { z } from 'zod';
-import type { FieldError } from '../schema/field-error.ts';
-import { formatPath } from '../schema/field-error.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { Path } from '../schema/refuse.ts';
+import type { FieldError } from '../values/field-error.ts';
+import { formatPath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { Path } from '../values/refuse.ts';
 
 type Issue = z.core.$ZodIssue;
 

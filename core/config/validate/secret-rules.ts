@@ -1,9 +1,9 @@
 // Finds references to secrets that the Worker cannot use.
 import { type UnusableSecret, unusableSecrets } from '../credential-fields.ts';
 import { pathAsWritten } from '../route-defaults.ts';
-import { type FieldError, formatPath } from '../schema/field-error.ts';
-import { SECRET_ADVICE } from '../schema/resolve-secret.ts';
 import type { Config } from '../schema/schema.ts';
+import { type FieldError, formatPath } from '../values/field-error.ts';
+import { SECRET_ADVICE } from '../values/resolve-secret.ts';
 
 /** A longer list would not help the reader. */
 const LISTED_MAX = 50;

@@ -1,8 +1,9 @@
 // Validates a backend's `tlsServerName`: it is refused where there is no TLS handshake to use it in, and gets a warning
 // where the platform ignores it.
-import { getOwn } from '../schema/json.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
+
 import type { Config } from '../schema/schema.ts';
+import { getOwn } from '../values/json.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** `path` leads to the list. O(backends). */
 export function checkServerNames(backends: readonly unknown[], path: Path, refuse: ReportIssue): void {

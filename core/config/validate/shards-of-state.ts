@@ -1,9 +1,10 @@
 // Derives the shard layout (counts, replicas and regions) that a configuration document requests. An omitted field
 // keeps the value in the deployment's stored data (its "state"), so a document stays acceptable when the defaults for
 // new deployments change.
-import { jsonEquals } from '../schema/json.ts';
-import { defaultRegions, REGIONS, type Region } from '../schema/regions.ts';
+
 import type { ConfigDocument, ShardsConfig } from '../schema/schema.ts';
+import { jsonEquals } from '../values/json.ts';
+import { defaultRegions, REGIONS, type Region } from '../values/regions.ts';
 
 type RequestedShards = ConfigDocument['shards'];
 type KvShards = Pick<ShardsConfig, 'count' | 'replicas' | 'regions'>;

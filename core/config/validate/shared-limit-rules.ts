@@ -1,8 +1,9 @@
 // Checks that routes which share a rate limit agree on it. With different settings, a window would follow whichever route
 // came last, or the routes would not meet in one count at all.
-import { getOwn, jsonEquals } from '../schema/json.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
+
 import { rateLimitSchema } from '../schema/site-rules-schema.ts';
+import { getOwn, jsonEquals } from '../values/json.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 const SHARED = ['requests', 'windowSeconds', 'key', 'scope'] as const;
 

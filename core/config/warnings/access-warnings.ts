@@ -1,7 +1,7 @@
 // Warns about access rules that admit nobody, or fewer clients than they list.
 import { parseNetwork } from '../../http/ip.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutKeySources } from './name-warnings.ts';
 
 /** `path` leads to the route. O(n log n) for n addresses. */

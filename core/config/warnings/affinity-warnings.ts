@@ -1,7 +1,7 @@
 // Warns about affinity cookies that browsers drop or overwrite, and about splits in which only some clients get one.
 import { coversHost } from '../../http/cookie-domain.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** O(pools + routes × their hosts and pools). */
 export function warnAboutAffinity(config: Config, warn: ReportIssue): void {

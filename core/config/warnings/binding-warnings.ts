@@ -1,8 +1,8 @@
 // Warns about backends and settings whose binding the Worker lacks. A deployment can add or remove one at any time, so
 // this is no reason to refuse a configuration.
 import { BINDING_ADVICE, bindingProblem } from '../../origins/binding.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** `env`: the Worker's bindings. A self-hosted edge keeps slices in its state directory. O(routes). */
 export function warnAboutSliceStore({ routes }: Config, env: object, warn: ReportIssue): void {

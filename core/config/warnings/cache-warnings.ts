@@ -2,8 +2,8 @@
 import { isListed } from '../../glob.ts';
 import { copiedNamesOf } from '../../site-rules/forward-auth.ts';
 import { isPerRequest, templateOf } from '../../site-rules/header-templates.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { NAMES_A_USER } from './forward-auth-warnings.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 

@@ -1,7 +1,7 @@
 // Warns about `cors` settings that share too much, or that do nothing.
 import { CORS_HEADERS } from '../../site-rules/cors.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** `path` leads to the route. */
 export function warnAboutCors({ cors, match, response }: Route, path: Path, warn: ReportIssue): void {

@@ -1,7 +1,7 @@
 // Warns about service discovery by DNS that cannot work on Cloudflare, or is not encrypted there.
 import { isInNetworks, PRIVATE_NETWORKS, THIS_MACHINE, withoutPort } from '../../http/ip.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** A single label, as in Docker Compose, or a domain that public DNS does not have. */
 const PRIVATE_NAME = /^[^.]+\.?$|\.(?:internal|local|localhost|localdomain|lan|home\.arpa|svc|consul)\.?$/i;

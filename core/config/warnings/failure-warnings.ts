@@ -1,9 +1,9 @@
 // Warns about retries, hedges, queues, ejections and health checks that cannot work as configured.
 import { REDIRECTS } from '../../site-rules/fixed-response.ts';
 import { checksOf } from '../schema/health-checks.ts';
-import { getOwn } from '../schema/json.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { HealthCheck, Pool } from '../schema/schema.ts';
+import { getOwn } from '../values/json.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutFixedHeaders } from './name-warnings.ts';
 
 /** `given` is the pool as the user wrote it, and `path` leads to it. O(size of it). */

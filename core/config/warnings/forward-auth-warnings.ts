@@ -3,8 +3,8 @@ import { isListed } from '../../glob.ts';
 import { asOriginReads } from '../../http/forwarding/header-names.ts';
 import { copiedNamesOf } from '../../site-rules/forward-auth.ts';
 import { identityHeaderNames } from '../../site-rules/identity-headers.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Config, Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutSetHeaders } from './set-headers-warnings.ts';
 
 /** Browsers send these themselves. */

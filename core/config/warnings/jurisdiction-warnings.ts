@@ -2,9 +2,9 @@
 // residency restriction). It is not an error, because a restored export may come from a deployment without one.
 
 import { VANTAGE_DEFAULT } from '../schema/health-checks.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
-import { isJurisdiction, JURISDICTION_REGIONS } from '../schema/regions.ts';
 import type { Config, ConfigDocument } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
+import { isJurisdiction, JURISDICTION_REGIONS } from '../values/regions.ts';
 
 /** `env`: the Worker's bindings. O(pools). */
 export function warnAboutJurisdiction(

@@ -3,8 +3,8 @@ import { isPattern } from '../../glob.ts';
 import { isIdempotent } from '../../http/methods.ts';
 import { canonicalHost, parseTarget } from '../../http/url/target.ts';
 import { labelOf } from '../../secret-reference.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
 /** The methods in IANA's registry that are not idempotent, and unregistered methods in common use. */

@@ -2,7 +2,7 @@
 import { isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
 import type { TextOrSecret } from '../../secret-reference.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** The usual ways to write a variable: Roundel's and Caddy's braces, nginx's dollar sign. */
 const VARIABLE =

@@ -1,8 +1,8 @@
 // Warns about pools without a usable backend, and backends whose URL or Host is probably wrong.
 import { isInRotation } from '../../in-rotation.ts';
-import { parseOriginUrl } from '../schema/origin-url.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
+import { parseOriginUrl } from '../values/origin-url.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** O(backends + routes). */
 export function warnAboutBackends({ pools, routes }: Config, warn: ReportIssue): void {

@@ -1,7 +1,8 @@
 // Warns if a route's `cache.purgeAllow` (the IP addresses that may purge without a token) admits everybody, or is
 // missing although another route of the same host has it.
-import type { ReportIssue } from '../schema/refuse.ts';
+
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** O(size of the routes). */
 export function warnAboutPurgeAllow(routes: readonly Route[], warn: ReportIssue): void {

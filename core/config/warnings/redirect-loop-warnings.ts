@@ -6,8 +6,8 @@ import { fillLocation } from '../../site-rules/placeholders.ts';
 import { wildcardsOf } from '../routing/route-matcher.ts';
 import { compileRoutes, type RouteTable } from '../routing/route-table.ts';
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 const HOPS = 4;
 const REQUESTER = { received: [], peer: { clientIp: '' } };

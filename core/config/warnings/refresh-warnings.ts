@@ -1,7 +1,8 @@
 // Warns about pool timeouts that are longer than Cloudflare lets a background revalidation (stale-while-revalidate)
 // run.
-import type { ReportIssue } from '../schema/refuse.ts';
+
 import type { Config } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** Cloudflare cancels a request's background work this long after its response (workers/platform/limits). */
 const BACKGROUND_MS_MAX = 30_000;

@@ -3,8 +3,8 @@ import { errorPageFor } from '../../site-rules/error-pages.ts';
 import { defaultStatus, REDIRECTS, type ResponseTemplate } from '../../site-rules/fixed-response.ts';
 import { fillsBodyOf, HOSTNAME, isPlaceholder } from '../../site-rules/placeholders.ts';
 import { grantsTtl } from '../../site-rules/response-headers.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutWildcard } from './name-warnings.ts';
 
 /**

@@ -4,8 +4,8 @@ import { anyGlob, compileGlob, isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
 import { fillPath, isUnconditional } from '../../site-rules/rewrite.ts';
 import { hasPool, pathPatternsOf } from '../routing/rewrite-plan.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 import { forwardingSettingsOf } from './respond-warnings.ts';
 
 /** Hosts and routes are compared in pairs. In a configuration that needs more comparisons, the later routes get no warning. */

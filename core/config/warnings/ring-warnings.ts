@@ -1,7 +1,7 @@
 // Warns if the consistent-hash rings of all pools together would take too much of an isolate's memory.
 import { pointsForMaxShare } from '../../sharding/hash-ring.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config, Pool } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 const BYTES_PER_POINT = 6.75;
 /** About 1,850 backends with the default `maxShare`. */

@@ -1,7 +1,7 @@
 // Warns about the path "/" where it seems to stand for the whole site, as `location /` does in nginx.
 import { isPattern } from '../../glob.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 const takesAllPaths = ({ match: { paths } }: Route): boolean =>
   paths.length === 0 || paths.some((glob) => /^\/?\*+$/.test(glob));

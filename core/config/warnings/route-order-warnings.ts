@@ -3,8 +3,8 @@ import { compileGlob, type Glob, isPattern } from '../../glob.ts';
 import { coversNetwork, type Network, parseNetwork } from '../../http/ip.ts';
 import { labelOf } from '../../secret-reference.ts';
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 /** Comparing routes is quadratic. This many steps are enough for about 1,000 routes with a host and a path each. */
 const STEPS_MAX = 2_000_000;

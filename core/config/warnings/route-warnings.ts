@@ -2,8 +2,8 @@
 // `purgeMethod` are defined here.
 import { compileGlob, isPattern } from '../../glob.ts';
 import { decodedOnce } from '../../http/named-values.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Config, Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutAccess } from './access-warnings.ts';
 import { warnAboutCache } from './cache-warnings.ts';
 import { warnAboutCors } from './cors-warnings.ts';

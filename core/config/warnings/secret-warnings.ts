@@ -1,7 +1,7 @@
 // Warns about variables that were probably meant as references to secrets.
 import { credentialFieldsOf } from '../credential-fields.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 import { secretVariableWarning, variableIn } from './name-warnings.ts';
 
 export function warnAboutSecretVariables(config: Config, warn: ReportIssue): void {

@@ -4,8 +4,8 @@ import { isListed } from '../../glob.ts';
 import { isSecretReference } from '../../secret-reference.ts';
 import { AUTH_PLACEHOLDERS, serviceHeadersOf } from '../../site-rules/forward-auth.ts';
 import { REQUEST_PLACEHOLDERS, RESPONSE_PLACEHOLDERS } from '../../site-rules/header-templates.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 import { secretVariableWarning, variableIn, warnAboutWildcard } from './name-warnings.ts';
 
 /** Headers to which an author more likely wants to add, and what replacing them does. */

@@ -5,9 +5,9 @@ import { formatOf, isRetiredTeamsUrl } from '../../alert-formats.ts';
 import { definitionOf, EVENT_TYPES, isEventType, problemResolvedBy } from '../../events/event.ts';
 import { isToken } from '../../http/field-syntax.ts';
 import { closestName } from '../../text/near-miss.ts';
-import { jsonEquals } from '../schema/json.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Config } from '../schema/schema.ts';
+import { jsonEquals } from '../values/json.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 import { secretVariableWarning, warnAboutFixedHeaders, warnAboutParameterName } from './name-warnings.ts';
 
 export function warnAboutTelemetry({ accessLog, alerts }: Config, warn: ReportIssue): void {

@@ -1,6 +1,6 @@
 // Warns about times in milliseconds that were probably meant as seconds, which other servers use.
 import { looksLikeSeconds } from '../hints/quantities.ts';
-import type { Path, ReportIssue } from '../schema/refuse.ts';
+import type { Path, ReportIssue } from '../values/refuse.ts';
 
 /** The shortest interval that the schema allows is a deliberate choice. */
 const INTERVAL_MS_MIN = 50;

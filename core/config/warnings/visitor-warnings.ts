@@ -1,8 +1,8 @@
 // Warns about routes that depend on the client's scheme or IP address: an https redirect that lacks `match.schemes`,
 // and a route that lacks `trustedProxies` although another route has them.
 import { plainRedirectOf } from '../routing/self-redirect.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
 import type { Route } from '../schema/schema.ts';
+import type { ReportIssue } from '../values/refuse.ts';
 
 const SAME_URL_BY_HTTPS = /^https:\/\/\{host\}\{path\}(?:\??\{query\})?$/;
 

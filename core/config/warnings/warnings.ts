@@ -1,15 +1,15 @@
 // Collects the warnings about a configuration: it is accepted, but may not do what its author wants. A configuration
 // that was accepted once must stay acceptable, so checks that are added later produce warnings, not errors.
 
-import type { FieldError } from '../schema/field-error.ts';
-import { formatPath } from '../schema/field-error.ts';
-import { getOwn, isJsonObject } from '../schema/json.ts';
-import type { ReportIssue } from '../schema/refuse.ts';
-import { colocatedRegions } from '../schema/regions.ts';
 import type { Config, ConfigDocument, MergedDocument } from '../schema/schema.ts';
 import { warnAtWrittenPaths } from '../validate/route-defaults-rules.ts';
 import { warnAboutServerNames } from '../validate/server-name-rules.ts';
 import { regionsOfCache, requestedShards, shardsOfNewState } from '../validate/shards-of-state.ts';
+import type { FieldError } from '../values/field-error.ts';
+import { formatPath } from '../values/field-error.ts';
+import { getOwn, isJsonObject } from '../values/json.ts';
+import type { ReportIssue } from '../values/refuse.ts';
+import { colocatedRegions } from '../values/regions.ts';
 import { warnAboutAffinity } from './affinity-warnings.ts';
 import { warnAboutBalancing } from './balancing-warnings.ts';
 import { warnAboutBindings, warnAboutSliceStore } from './binding-warnings.ts';

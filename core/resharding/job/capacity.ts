@@ -1,7 +1,8 @@
 // Capacity planning from the sizes of the groups: how much a resize copies, whether the entries would fit, and when to
 // grow automatically.
-import type { FieldError } from '../../config/schema/field-error.ts';
+
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import type { FieldError } from '../../config/values/field-error.ts';
 import { DEFAULT_LIMITS, NEAR_CAPACITY_RATIO } from '../../replication/state/limits.ts';
 import { type Holder, mayHold } from '../../sharding/key-owners.ts';
 import { type DataSize, diskBytesOf, EMPTY_REPLICA_BYTES } from './disk-space.ts';

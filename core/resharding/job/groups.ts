@@ -1,6 +1,7 @@
 // Creates replica groups and shard maps, for a new deployment and for a resharding job.
-import type { Region } from '../../config/schema/regions.ts';
+
 import { regionsOfCache, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import type { Region } from '../../config/values/regions.ts';
 import { newGroupId } from '../../replication/state/fence.ts';
 import type { EntryKind } from '../../sharding/key-owners.ts';
 import { SLOT_COUNT, targetSlotMap } from '../../sharding/slot-map.ts';

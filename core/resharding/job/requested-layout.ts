@@ -2,10 +2,10 @@
 // count, never the whole document: that may differ from the actual shards after growth, a rollback or an upgrade, and
 // must not undo or start anything by staying as it is.
 import type { ConfigEdit } from '../../config/edit.ts';
-import type { FieldError } from '../../config/schema/field-error.ts';
-import { getOwn, jsonEquals } from '../../config/schema/json.ts';
 import type { ConfigDocument } from '../../config/schema/schema.ts';
 import { requestedShards, type ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import type { FieldError } from '../../config/values/field-error.ts';
+import { getOwn, jsonEquals } from '../../config/values/json.ts';
 import { layoutText } from './layout-text.ts';
 
 /** The `shards` section of a configuration document. */

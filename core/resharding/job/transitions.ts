@@ -1,8 +1,9 @@
 // The state machine of a resharding job: how the job and the shard map change with each request of the resize driver or
 // an operator. The Directory (the singleton object that stores both) saves each result in one transaction, so of two
 // drivers, or of a driver and an operator who cancels, exactly one wins.
-import { jsonEquals } from '../../config/schema/json.ts';
+
 import type { ShardsOfState } from '../../config/validate/shards-of-state.ts';
+import { jsonEquals } from '../../config/values/json.ts';
 import { isSingleReplicaCache } from '../../purging/rollback-detector.ts';
 import { generationOf, newGroupId, successorGroupId } from '../../replication/state/fence.ts';
 import { strictAfterMs } from '../../replication/state/strict-purge.ts';

@@ -1,7 +1,7 @@
 // Finds the position of a field path, such as "pools.shop.backends[1].url", in the text of the document.
 import { findNodeAtLocation, type JSONPath, parseTree } from 'jsonc-parser';
 
-/** The inverse of how core/config/schema/field-error.ts formats paths. */
+/** The inverse of how core/config/values/field-error.ts formats paths. */
 export function parsePath(path: string): JSONPath {
   const parts: (string | number)[] = [];
   for (const [, quoted, index, name] of path.matchAll(/\[("(?:[^"\\]|\\.)*")\]|\[(\d+)\]|([^.[\]]+)/g)) {

@@ -1,8 +1,8 @@
 // The forms of the Pools view: add a backend, remove one, change its weight, and change the pool's strategy.
 import { useEffect, useId, useMemo, useState } from 'preact/hooks';
-import { formatPath } from '../../../core/config/schema/field-error.ts';
 import type { BackendDocument, PoolDocument } from '../../../core/config/schema/schema.ts';
-import { HASHING, UNWEIGHTED } from '../../../core/config/schema/strategy-types.ts';
+import { formatPath } from '../../../core/config/values/field-error.ts';
+import { HASHING, UNWEIGHTED } from '../../../core/config/values/strategy-types.ts';
 import { linkTo } from '../../browser/route.ts';
 import { ChangeForm, errorsAt, Field, type FieldProps } from './change-form.tsx';
 import { strategyOf, withDefaults } from './key-shares.ts';

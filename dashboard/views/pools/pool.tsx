@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { BackendHealth } from '../../../core/api/status.ts';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
-import { HASHING } from '../../../core/config/schema/strategy-types.ts';
+import { HASHING } from '../../../core/config/values/strategy-types.ts';
 import { stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';

@@ -2,7 +2,7 @@
 // version of the configuration that the patch was made from, so nothing is applied but what was previewed.
 import { useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun } from '../../../core/api/config.ts';
-import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../../core/config/values/field-error.ts';
 import { versionTag } from '../../../worker/api/client.ts';
 import { api } from '../../api/call.ts';
 import { type Action, useAction } from '../../parts/use-action.ts';

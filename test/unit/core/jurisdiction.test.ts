@@ -1,7 +1,7 @@
 // The regions of a deployment's objects, and the environment that confines them to a jurisdiction.
 import { expect, it } from 'vitest';
-import { defaultRegions, JURISDICTION_REGIONS, REGIONS } from '../../../core/config/schema/regions.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { defaultRegions, JURISDICTION_REGIONS, REGIONS } from '../../../core/config/values/regions.ts';
 import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
 import { confineObject, confineWorker, jurisdictionSetting } from '../../../core/directory/jurisdiction.ts';
 import { refusalIn } from '../../../core/directory/refusals.ts';

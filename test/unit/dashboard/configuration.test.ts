@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { formatPath } from '../../../core/config/schema/field-error.ts';
 import { configSchema } from '../../../core/config/schema/schema.ts';
+import { formatPath } from '../../../core/config/values/field-error.ts';
 import { lineAt, offsetOf, parsePath } from '../../../dashboard/views/configuration/field-position.ts';
 import { lineChanges } from '../../../dashboard/views/configuration/line-diff.ts';
 import { movedKeys } from '../../../dashboard/views/configuration/moved-keys.ts';

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { passwordHashProblem } from '../../../core/config/schema/password-hash.ts';
+import { passwordHashProblem } from '../../../core/config/values/password-hash.ts';
 import { Passwords } from '../../../worker/isolate/passwords.ts';
 
 const program = fileURLToPath(new URL('../../../local/hash-password.ts', import.meta.url));

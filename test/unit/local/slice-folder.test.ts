@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writ
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
-import { DEFAULT_SLICES_BYTES_MAX } from '../../../core/config/schema/slices-limit.ts';
+import { DEFAULT_SLICES_BYTES_MAX } from '../../../core/config/values/slices-limit.ts';
 import { measureForShards } from '../../../local/supervision/disk-service.ts';
 import { RESERVED_BYTES, SliceFolder } from '../../../local/workerd/slice-folder.ts';
 import { startSliceKeeper } from '../../../local/workerd/slice-keeper.ts';

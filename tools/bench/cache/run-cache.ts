@@ -1,7 +1,7 @@
 // The cache lab: the share of requests and bytes that each eviction policy misses, next to the best possible, on
 // given or synthetic traces. It also measures the speed of the product's table.
 
-import { CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from '../../../core/config/schema/crawl-threshold.ts';
+import { CRAWL_THRESHOLD_MIN, DEFAULT_CRAWL_THRESHOLD } from '../../../core/config/values/crawl-threshold.ts';
 import { type Capacity, capacityBytes } from '../harness/eviction/capacity.ts';
 import { EVICTION_POLICIES } from '../harness/eviction/policies.ts';
 import { type Misses, simulate } from '../harness/eviction/simulate.ts';

@@ -2,7 +2,7 @@
 // hashing strategy from overloading a backend.
 import type { Strategy } from '../../../core/config/schema/schema.ts';
 import { STRATEGY_TYPES, strategySchema } from '../../../core/config/schema/strategy-schema.ts';
-import { HASHING } from '../../../core/config/schema/strategy-types.ts';
+import { HASHING } from '../../../core/config/values/strategy-types.ts';
 
 export interface Candidate {
   readonly name: string;

@@ -1,7 +1,7 @@
 // Decides which strategy to recommend, and says why. The configured one stays unless another beats it by more than the
 // noise between replications, which are compared in pairs because they had the same requests.
 
-import { UNWEIGHTED } from '../../../core/config/schema/strategy-types.ts';
+import { UNWEIGHTED } from '../../../core/config/values/strategy-types.ts';
 import { isInRotation } from '../../../core/in-rotation.ts';
 import { mean, sum } from '../support/statistics.ts';
 import { type Candidate, hashes } from './candidates.ts';

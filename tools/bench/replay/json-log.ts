@@ -1,5 +1,5 @@
 // Reads a JSON object of an access log, with the field names that servers usually have.
-import { isJsonObject } from '../../../core/config/schema/json.ts';
+import { isJsonObject } from '../../../core/config/values/json.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { withoutPort } from '../../../core/http/ip.ts';
 import { timeOf } from './log-time.ts';

@@ -1,6 +1,6 @@
 // Writes the report files: a page to read, and the same data as JSON next to it.
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
-import { isJsonObject } from '../../../core/config/schema/json.ts';
+import { isJsonObject } from '../../../core/config/values/json.ts';
 import { InputError } from '../support/input-error.ts';
 import type { Environment } from './environment.ts';
 import { htmlReport, REPORT_START, type Section } from './html-report.ts';

@@ -40,7 +40,7 @@ export const CACHE_MS = 10;
 export const roundTripMs = (from: SimulatedRegion, to: SimulatedRegion): number =>
   ROUND_TRIP_MS[from][REGION_NAMES.indexOf(to)] as number;
 
-/** Cloudflare has no objects in `sam`, `afr` and `me` (core/config/schema/regions.ts). */
+/** Cloudflare has no objects in `sam`, `afr` and `me` (core/config/values/regions.ts). */
 const HOSTED_IN: Readonly<Record<string, SimulatedRegion>> = {
   sam: 'enam',
   afr: 'weur',

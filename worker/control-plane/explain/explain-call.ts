@@ -2,7 +2,7 @@
 // origin. Explanations of real requests are in explanation-calls.ts.
 import * as z from 'zod';
 import { explainedSchema } from '../../../core/api/explain.ts';
-import { regionName } from '../../../core/config/schema/names.ts';
+import { regionName } from '../../../core/config/values/names.ts';
 import { snapshotOf } from '../../api/call-object.ts';
 import { json, type Operation, operation } from '../../api/operation.ts';
 import { visibleRoute } from '../../api/redaction.ts';

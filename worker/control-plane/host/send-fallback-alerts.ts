@@ -10,7 +10,7 @@ import {
   WEBHOOK_TIMEOUT_MS,
   webhookOf,
 } from '../../../core/alerts/webhook.ts';
-import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
+import { SecretResolver } from '../../../core/config/values/resolve-secret.ts';
 import type { HostEvent } from '../../../core/events/event.ts';
 import { createRawHmac } from '../../../runtime/hmac.ts';
 import { within } from '../../../runtime/waiting.ts';

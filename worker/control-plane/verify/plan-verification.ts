@@ -3,8 +3,8 @@
 import type { VerifiedDeployment, VerifyPlan } from '../../../core/api/verify.ts';
 import { unusableSecrets } from '../../../core/config/credential-fields.ts';
 import { homeProblem } from '../../../core/config/named-objects.ts';
-import { SECRET_ADVICE } from '../../../core/config/schema/resolve-secret.ts';
 import type { Config } from '../../../core/config/schema/schema.ts';
+import { SECRET_ADVICE } from '../../../core/config/values/resolve-secret.ts';
 import { OBJECT_BINDINGS } from '../../../core/directory/jurisdiction.ts';
 import { isInRotation } from '../../../core/in-rotation.ts';
 import { BINDING_ADVICE, bindingProblem } from '../../../core/origins/binding.ts';

@@ -1,5 +1,5 @@
 // Types for a client that reads a body shared by coalesced requests. If the client falls too far behind, or the shared
-// fetch is lost, its request gets the same body from another source. ../cache/resume-body.ts implements that.
+// fetch is lost, its request gets the same body from another source. ../cache/coalescing/resume-body.ts implements that.
 import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { BodySource } from './body-source.ts';
 import type { Client } from './download.ts';

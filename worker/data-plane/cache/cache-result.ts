@@ -22,7 +22,7 @@ export interface CacheHit {
   readonly body: StoredBody | SharedBodyReader;
   /** No other request references the body's bytes. */
   readonly isBodyUnshared?: boolean | undefined;
-  /** Stands in for the body until cache-lookup.ts has opened it. */
+  /** Stands in for the body until tiered-lookup.ts has opened it. */
   readonly chunks?: ChunkedBody | undefined;
   /** Length of the whole body, 0 while unknown. `span`: the range that `body` holds; null = all. */
   readonly bodyBytes: number;

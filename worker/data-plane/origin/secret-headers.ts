@@ -1,7 +1,7 @@
 // Puts the values of a route's secrets into the headers of a request that is about to be sent to an origin. Until then
 // those headers hold only labels, placeholders that name the secret (core/site-rules/header-templates.ts), so no value
 // can reach the cache, an explanation or a log.
-import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
+import { SecretResolver } from '../../../core/config/values/resolve-secret.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { isSecretReference } from '../../../core/secret-reference.ts';
 import { type EdgeError, secretUnavailable } from '../request/edge-error.ts';

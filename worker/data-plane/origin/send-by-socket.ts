@@ -1,6 +1,6 @@
 // Sends an HTTP/1.1 request to a backend over a raw socket, for what fetch cannot do, such as a custom Host header or
 // an IP address on Cloudflare. If no connection opens, it rejects with SocketNotOpened, and the body is still unread.
-import { parseOriginUrl } from '../../../core/config/schema/origin-url.ts';
+import { parseOriginUrl } from '../../../core/config/values/origin-url.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { mayShareConnection } from '../../../core/http/wire/keep-alive.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';

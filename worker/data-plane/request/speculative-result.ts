@@ -1,8 +1,8 @@
-// Holds the result of a speculative cache lookup, which ../cache/speculative-lookup.ts sends while its request still waits
+// Holds the result of a speculative cache lookup, which speculative-lookup.ts sends while its request still waits
 // for the configuration check, so that a hit takes one round trip instead of two. That lookup takes no lease and caches
 // nothing. Its result is used only if the request, once it is routed by the checked configuration and has passed its
 // rules, would send the same lookup to the same shard.
-import { jsonEquals } from '../../../core/config/schema/json.ts';
+import { jsonEquals } from '../../../core/config/values/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { Lookup, LookupOptions } from '../../shards/cache-client.ts';

@@ -1,8 +1,8 @@
 // Enforces a route's `basicAuth` rule: checks the request's HTTP Basic credentials against the configured password
 // hashes, and throttles repeated failures.
 
-import { SecretResolver } from '../../../core/config/schema/resolve-secret.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
+import { SecretResolver } from '../../../core/config/values/resolve-secret.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { isSecretReference, type TextOrSecret } from '../../../core/secret-reference.ts';
 import { clientNetwork } from '../../../core/site-rules/client-network.ts';

@@ -3,8 +3,8 @@
 
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
-import { startRenewingLease } from '../cache/lease.ts';
-import { lookupOptionsOf, sendLookup } from '../cache/look-up.ts';
+import { startRenewingLease } from '../cache/coalescing/lease.ts';
+import { lookupOptionsOf, sendLookup } from '../cache/shard/send-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /** The pause if the shard cannot hold a waiting call. */

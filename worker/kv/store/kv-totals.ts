@@ -1,7 +1,7 @@
 // Runs an aggregate query (count, sum and others) over key-value entries for `KvStore`: validates it, sends it to the
 // shards, and formats the totals that they return.
 
-import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../../core/config/values/field-error.ts';
 import { keyBytesProblem } from '../../../core/entry-rules.ts';
 import type { ReadOptions } from '../../../core/replication/client/read-level.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';

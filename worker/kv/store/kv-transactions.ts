@@ -1,6 +1,6 @@
 // Atomic writes and snapshot reads of several keys in any shards, for `KvStore`. Writes that fit into one log command
 // of one shard are sent as that; all others use two-phase commit, with the same request id and the same result.
-import type { FieldError } from '../../../core/config/schema/field-error.ts';
+import type { FieldError } from '../../../core/config/values/field-error.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CommandResult, EntryWrite } from '../../../core/replication/state/commands.ts';
 import { commandBytes } from '../../../core/replication/state/sizes.ts';

@@ -7,7 +7,7 @@ import { freshUntil } from '../../../../core/cache/memory/reply-cache.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
-import { readStored } from '../../../../worker/data-plane/cache/read-stored.ts';
+import { readStored } from '../../../../worker/data-plane/cache/shard/read-stored.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const NOW = Date.UTC(2026, 10, 21, 12);

@@ -7,9 +7,9 @@ import type { ConfigEdit } from '../../../../core/config/edit.ts';
 import { applyEdit } from '../../../../core/config/edit.ts';
 import { mergePatch } from '../../../../core/config/merge-patch.ts';
 import { previewConfig } from '../../../../core/config/preview.ts';
-import { jsonEquals } from '../../../../core/config/schema/json.ts';
 import type { Config, ConfigDocument } from '../../../../core/config/schema/schema.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { jsonEquals } from '../../../../core/config/values/json.ts';
 
 describe('a merge patch (RFC 7396, appendix A)', () => {
   it.each([

@@ -13,11 +13,11 @@ import {
   shapesOf,
   valueAt,
 } from '../../../../core/config/hints/schema-shapes.ts';
-import { formatPath, parsePath } from '../../../../core/config/schema/field-error.ts';
-import type { Path } from '../../../../core/config/schema/refuse.ts';
 import { conflicts } from '../../../../core/config/validate/example-conflicts.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
+import { formatPath, parsePath } from '../../../../core/config/values/field-error.ts';
+import type { Path } from '../../../../core/config/values/refuse.ts';
 import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 type Fields = Record<string, unknown>;

@@ -2,8 +2,8 @@
 // where there is one.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { addressRangeProblem, parseStatusRange } from '../../../../core/config/schema/field-rules.ts';
-import { parseHostAndPort, parseOriginUrl } from '../../../../core/config/schema/origin-url.ts';
+import { addressRangeProblem, parseStatusRange } from '../../../../core/config/values/field-rules.ts';
+import { parseHostAndPort, parseOriginUrl } from '../../../../core/config/values/origin-url.ts';
 
 describe('the URL of an origin', () => {
   it.each([

@@ -1,7 +1,6 @@
 // `routeDefaults`: what routes inherit, and where mistakes in inherited values are reported.
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { formatPath, parsePath } from '../../../../core/config/schema/field-error.ts';
 import { documentJsonSchema } from '../../../../core/config/schema/schema.ts';
 import {
   REDACTED,
@@ -12,6 +11,7 @@ import {
 } from '../../../../core/config/secrets.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { DOCUMENT_OF_ALL_PARTS } from '../../../../core/config/validate/parser-fingerprint.ts';
+import { formatPath, parsePath } from '../../../../core/config/values/field-error.ts';
 import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import { hashOf } from '../../../support/site-passwords.ts';
 

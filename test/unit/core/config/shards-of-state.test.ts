@@ -1,12 +1,12 @@
 // Which shard layout a document requests for a state that already has shards.
 import { expect, it } from 'vitest';
-import { colocatedRegions, REGIONS } from '../../../../core/config/schema/regions.ts';
 import {
   defaultShards,
   regionsOfCache,
   requestedShards,
   shardsOfNewState,
 } from '../../../../core/config/validate/shards-of-state.ts';
+import { colocatedRegions, REGIONS } from '../../../../core/config/values/regions.ts';
 
 const FOUR = { count: 4, replicas: 3 as const, regions: ['enam' as const, 'wnam' as const, 'weur' as const] };
 const ONE = { count: 1, replicas: 1 as const, regions: ['oc' as const] };

@@ -1,7 +1,7 @@
 // Warnings about a configuration that is accepted.
 import { describe, expect, it } from 'vitest';
-import { REGIONS } from '../../../../core/config/schema/regions.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
+import { REGIONS } from '../../../../core/config/values/regions.ts';
 import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 /** Returns each warning's path and message. The document needs a route, or there is a warning about that too. */

@@ -1,6 +1,6 @@
 // Tiers: how much of the traffic each gets, which keys spill over, and where retries go; by priority and by distance.
 import { describe, expect, it } from 'vitest';
-import { REGIONS } from '../../../../../core/config/schema/regions.ts';
+import { REGIONS } from '../../../../../core/config/values/regions.ts';
 import { explainSelection } from '../../../../../core/load-balancing/selection/explain-selection.ts';
 import { regionAt, regionDistanceKm } from '../../../../../core/load-balancing/selection/region-distance.ts';
 import { selectBackend } from '../../../../../core/load-balancing/selection/select-backend.ts';

@@ -1,0 +1,100 @@
+// Background fill: a range request that misses causes the full response to be fetched into the cache. Unless the range
+// is short, it is fetched in parallel with the range. A client that seeks to the end of a video does not wait for
+// everything before it. A lease (the shard's exclusive permission to store this key) ensures that only one edge does
+// it, as long as the shard is reachable. "bytes=0-" requests the full response itself and needs none of this.
+
+import { decideBackgroundFill, isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
+import type { Reservation } from '../../../../core/memory-budget.ts';
+import { discard } from '../../../../runtime/discard.ts';
+import { holdMemory } from '../../../../runtime/hold-memory.ts';
+import type { OriginResult } from '../../attempts/make-attempt.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+import { discardBodies, type Miss } from '../cache-result.ts';
+import { holdLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { exchangeOf } from '../exchange.ts';
+import { toCacheResult } from '../shard/reply-to-result.ts';
+import { lookUp } from '../shard/send-lookup.ts';
+import { fetchForCache } from './refresh.ts';
+import { leadFetch } from './shard-bypass.ts';
+import type { BackgroundFill } from './store.ts';
+
+/**
+ * Ranges up to this length are stored before the full response is fetched: if the range is a prefix, only the remainder
+ * is requested.
+ */
+const STORED_FIRST_BYTES_MAX = 1_048_576;
+
+/**
+ * Starts to fetch the full response, at once or after the range is stored. Returns null if there is nothing to fetch or
+ * to report.
+ */
+export function startBackgroundFill(
+  ctx: RequestContext,
+  cached: Miss,
+  origin: OriginResult,
+): BackgroundFill | null {
+  const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
+  if ((cached.type !== 'forward' && !isBypass) || !isPartialRequest(ctx)) return null;
+  const { key } = ctx.keyedUrl;
+  const { route, edge, executionCtx } = ctx;
+  const { response } = origin;
+  const decision = decideBackgroundFill(exchangeOf(ctx, origin), route.cache, route.cache.maxObjectBytes);
+  if (decision.type === 'skip') {
+    // With slices, the plan to store the response has the more exact reason.
+    const detail = route.cache.maxSlicedBytes > 0 ? null : decision.reason;
+    return detail === null ? null : { detail, onRangeDone: null };
+  }
+  if (!edge.backgroundFills.begin(key, edge.now())) return null;
+  const reservation = edge.budget.reserve(decision.bytesMax);
+  if (reservation === null) {
+    edge.telemetry.recordNoMemory(executionCtx);
+    edge.backgroundFills.end(key, false, edge.now());
+    return { detail: 'no-memory', onRangeDone: null };
+  }
+  const begin = () => holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), isBypass, reservation));
+  if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
+    return { detail: 'whole-follows', onRangeDone: begin };
+  }
+  executionCtx.waitUntil(begin());
+  return { detail: 'whole-follows', onRangeDone: null };
+}
+
+async function fetchFullResponse(
+  ctx: RequestContext,
+  isBypass: boolean,
+  reservation: Reservation,
+): Promise<void> {
+  const { edge } = ctx;
+  const { key } = ctx.keyedUrl;
+  let isStored = false;
+  let stopRenewing = (): void => {};
+  try {
+    const cached = isBypass ? (leadFetch(ctx) ?? true) : await acquireLease(ctx, key);
+    if (typeof cached === 'boolean') isStored = cached;
+    else {
+      stopRenewing = holdLease(ctx, cached);
+      isStored = await fetchForCache(ctx, cached, reservation);
+    }
+  } finally {
+    stopRenewing();
+    edge.backgroundFills.end(key, isStored, edge.now());
+  }
+}
+
+/** Returns the miss with the lease. Without a lease, returns whether the full response is known to be stored. */
+async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
+  const lookup = await lookUp(ctx, { level: 'bounded', wantLease: true });
+  const cached = toCacheResult(lookup, key);
+  if (cached.type === 'hit') {
+    discard(cached.body);
+    if (cached.refresh !== null) releaseLeaseInBackground(ctx, cached.refresh);
+    return true;
+  }
+  if (cached.type !== 'forward') return false;
+  if (cached.lease === null) {
+    // Another request is fetching it.
+    discardBodies(cached);
+    return false;
+  }
+  return cached;
+}

@@ -1,0 +1,145 @@
+// The store step of the request pipeline, for every origin response, cacheable or not: sets up the body that streams to
+// the client and, if the response may be cached, buffers it on the way and writes it to the shard. Also stores a stale
+// response again after a 304.
+
+import { fallbackOf } from '../../../../core/cache/fallback.ts';
+import { isSliced, type SlicedResponse } from '../../../../core/cache/storing/slices.ts';
+import { variantOf } from '../../../../core/cache/storing/storable.ts';
+import { idleLimitMs } from '../../../../core/idle-limit.ts';
+import { keyInPool } from '../../../isolate/uncacheable-keys.ts';
+import type { OriginResult } from '../../attempts/make-attempt.ts';
+import type { BodyFault } from '../../attempts/record-outcome.ts';
+import type { BodyEnd } from '../../bodies/body-source.ts';
+import { pipeBody } from '../../bodies/pipe-body.ts';
+import { relayBody, relayComplete } from '../../bodies/relay-body.ts';
+import { isBodyComplete } from '../../origin/first-bytes.ts';
+import { hasNoContent } from '../../origin/origin-message.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+import type { Miss } from '../cache-result.ts';
+import { releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { recipientOf } from '../coalescing/resume-body.ts';
+import type { FromStale } from '../forward/from-stale.ts';
+import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './fill.ts';
+import { updateByHead } from './head-update.ts';
+import { shareBypass } from './shard-bypass.ts';
+import { abandonFill } from './superseded.ts';
+
+/** The background fetch of the full response when the client gets a range. */
+export interface BackgroundFill {
+  /** For Cache-Status. */
+  readonly detail: string;
+  /** Call when the range is stored, or when it is known that it will not be. */
+  readonly onRangeDone: (() => Promise<void>) | null;
+}
+
+export interface Stored {
+  readonly plan: FillPlan;
+  readonly backgroundFill: BackgroundFill | null;
+  /** The body for the client. */
+  readonly body: BodyInit | null;
+  /** Set if the body is left to slices. The caller must use or cancel it. */
+  readonly head?: NewHead;
+}
+
+export interface NewHead {
+  readonly stored: SlicedResponse;
+  /** Resolves when the shard has the head, or has refused it. */
+  readonly written: Promise<void>;
+}
+
+export function store(
+  ctx: RequestContext,
+  cached: Miss,
+  origin: OriginResult,
+  backgroundFill: BackgroundFill | null = null,
+): Stored {
+  const { request, executionCtx, edge, state } = ctx;
+  const { response, pool, done } = origin;
+  const { plan: fill, keep: filling } = planFill(ctx, cached, origin);
+  // Without a memory reservation, the response is stored only if memory becomes available later.
+  const plan: FillPlan = filling?.hasMemory === false ? { type: 'none', reason: 'no-memory' } : fill;
+  if (plan.type === 'fill') state.stored = plan.stored;
+  if (plan.type === 'fill' && isSliced(plan.stored)) {
+    const written = Promise.resolve(finishFill(ctx, plan, { type: 'complete', bytes: [] }));
+    executionCtx.waitUntil(written);
+    return { plan, backgroundFill, body: null, head: { stored: plan.stored, written } };
+  }
+  if (response.webSocket) {
+    // The runtime connects both ends of a WebSocket, and does not report when they close.
+    done();
+    return { plan, backgroundFill, body: null };
+  }
+  const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(ctx, cached, origin);
+  if (updating) executionCtx.waitUntil(updating);
+  const leads = cached.type === 'bypass' ? cached.leads : undefined;
+  const bypass = leads && shareBypass(ctx, leads, origin, backgroundFill?.detail === 'whole-follows');
+  const keep = filling ?? bypass?.keep ?? null;
+  const onEnd = (end: BodyEnd): Promise<void> | undefined => {
+    done(bodyFault(end, response.bodyBytes));
+    const filled = bypass ? bypass.finish(end) : finishFill(ctx, fill, end);
+    return backgroundFill?.onRangeDone
+      ? Promise.resolve(filled).then(backgroundFill.onRangeDone, backgroundFill.onRangeDone)
+      : filled;
+  };
+  if (response.body === null || request.method === 'HEAD' || hasNoContent(response.status)) {
+    relayComplete({ keep, onEnd }, new Uint8Array(0), ctx);
+    return { plan, backgroundFill, body: null };
+  }
+  const { timeouts } = pool.config;
+  const isUntimed = timeouts.idleMs === 0 && keep === null;
+  const options = {
+    body: response.body,
+    lengthBytes: response.bodyBytes,
+    keep,
+    first: origin.first,
+    idleMs: isUntimed ? null : idleLimitMs(timeouts),
+    now: edge.now,
+    onEnd,
+  };
+  const client = recipientOf(ctx, origin, idleLimitMs(timeouts));
+  const isPiped = isUntimed && response.body === response.pipeable && !isBodyComplete(response, origin.first);
+  return { plan, backgroundFill, body: isPiped ? pipeBody(options, client) : relayBody(options, client) };
+}
+
+/**
+ * How a body's end counts against the backend. A stream of unknown length, such as server-sent events, may be silent.
+ */
+function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefined {
+  if (end.type === 'complete' || end.reason === 'client-left') return undefined;
+  if (end.reason !== 'origin-silent') return 'broken';
+  return lengthBytes === null ? undefined : 'silent';
+}
+
+const REVALIDATED = { expectedBytes: null, join: null, isStored: true } as const;
+
+/** Stores a response again after a 304 has revalidated it. True if it will be stored. */
+export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
+  const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
+  if (buffered === null) {
+    if (fromStale.reason === 'no-memory') {
+      ctx.edge.telemetry.recordNoMemory(ctx.executionCtx);
+      // Otherwise the waiting requests would revalidate one after the other.
+      ctx.edge.uncacheable.add(keyInPool(cached.key, fallbackOf(stored)));
+    }
+    const isInDoubt = isWithdrawn && (cached.stale?.stored.freshUntilAt ?? Infinity) <= ctx.edge.now();
+    await abandonFill(ctx, cached, isInDoubt ? 'unconfirmed' : 'unaffected');
+    return false;
+  }
+  const plan = planToStore(
+    ctx,
+    cached,
+    { stored, variant: variantOf(stored), keepMs, superseding: 'unaffected' },
+    REVALIDATED,
+  );
+  if (plan.type === 'none') {
+    buffered.close();
+    releaseLeaseInBackground(ctx, cached);
+    return false;
+  }
+  shareFill(ctx, plan, buffered.body);
+  const filled = finishFill(ctx, plan, { type: 'complete', bytes: buffered.segments });
+  if (filled) ctx.executionCtx.waitUntil(filled.finally(buffered.close));
+  // Range requests that wait for a head look it up as soon as this one goes on.
+  if (isSliced(stored)) await filled;
+  return true;
+}

@@ -1,0 +1,38 @@
+// Forwards a request that the cache cannot serve to the origins. What is stored decides what is sent: a stale response
+// is revalidated, a partial one completed, or the entity tags of stored variants offered.
+
+import { fallbackOf } from '../../../../core/cache/fallback.ts';
+import { discard } from '../../../../runtime/discard.ts';
+import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
+import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
+import { mirror } from '../../attempts/mirror.ts';
+import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
+import type { Miss } from '../cache-result.ts';
+import { fetchUnderLease, fieldsToFill, markUnconditional } from '../coalescing/lease.ts';
+import { completePartial } from './complete-partial.ts';
+import type { FromStale } from './from-stale.ts';
+import { offerVariants } from './offer-variants.ts';
+import { revalidate } from './revalidate.ts';
+
+export async function forward(
+  ctx: RequestContext,
+  cached: Miss,
+  pool: RuntimePool,
+): Promise<OriginOutcome | FromStale> {
+  mirror(ctx);
+  // A 304 would be of use only to this client, not to the requests that share the fetch.
+  if (cached.type === 'bypass' && cached.leads) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
+  if (cached.type !== 'forward') return fetchOrigin(ctx, pool, ctx.fields);
+  const { part, offered, stale } = cached;
+  if (part?.rest) return completePartial(ctx, cached, part, pool);
+  if (offered.length > 0) return offerVariants(ctx, cached, pool);
+  if (stale !== null) {
+    // The outage may have ended since the lookup. Then a fallback pool's response must not even be served on errors.
+    const fallback = fallbackOf(stale.stored);
+    if (fallback === null || fallback === ctx.fallbackNameOf(pool))
+      return revalidate(ctx, cached, stale, pool);
+    discard(stale.body);
+  }
+  const fields = fieldsToFill(ctx, cached, pool);
+  return markUnconditional(ctx, await fetchUnderLease(ctx, cached, pool, fields), fields);
+}

@@ -1,0 +1,71 @@
+// Speculative lookup: while a request waits for the isolate's configuration to be checked, routes it by the one that
+// may be outdated, only to send its cache lookup in parallel and save a round trip (speculative-result.ts holds
+// the result). No rule is applied here, and nothing is counted or served.
+import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
+import type { Target } from '../../../../core/http/url/target.ts';
+import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
+import { isUnconditional } from '../../../../core/site-rules/rewrite.ts';
+import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
+import { groupOfKey } from '../../../shards/group-of-key.ts';
+import { type IncomingRequest, RequestContext } from '../../request/request-context.ts';
+import { newState } from '../../request/request-state.ts';
+import { routeRequest } from '../../request/route-request.ts';
+import {
+  type CompletedSpeculativeLookup,
+  lookupSignature,
+  SpeculativeLookup,
+  speculativeLookups,
+} from '../../request/speculative-result.ts';
+import { contestedVary, lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
+import { lookUpInMemory } from '../copies/memory-lookup.ts';
+import { lookupOptionsOf, sendLookup } from '../shard/send-lookup.ts';
+import { sessionOf } from './shard-lookup.ts';
+import { bypassOf, keyedLookupOf } from './tiered-lookup.ts';
+
+/** Does nothing if there is nothing to gain. */
+export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): void {
+  const { request, method, state } = incoming;
+  // Outside Cloudflare the objects are on the same machine, so there is no round trip to save.
+  if (isOnCloudflare(request) && (method === 'GET' || method === 'HEAD'))
+    speculativeLookups.set(state, new SpeculativeLookup(lookUpSpeculatively(incoming, target)));
+}
+
+async function lookUpSpeculatively(
+  incoming: IncomingRequest,
+  target: Target,
+): Promise<CompletedSpeculativeLookup | null> {
+  const { request, edge, startedAt } = incoming;
+  const guess = await edge.snapshots.guess(request);
+  const ctx = guess && routeRequest(incoming, newState(true), target, guess);
+  if (!(ctx instanceof RequestContext) || !reachesCache(ctx) || bypassOf(ctx) !== null) return null;
+  const { snapshot, route } = ctx;
+  const { consistency } = route.cache;
+  const keyed = keyedLookupOf(ctx);
+  // Pools and memory are built from the isolate's own snapshot only.
+  const isInstalledSnapshot = snapshot === edge.snapshots.peek();
+  const mayUseCopies = isInstalledSnapshot && allowsCopies(consistency);
+  if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
+  // The data center makes one call for such a response, and confirms the configuration sooner than a shard.
+  if (mayUseCopies && contestedVary(ctx, keyed.key)) return null;
+  if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
+  if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
+  if (edge.invalidations.has(keyed.key)) return null;
+  const options = lookupOptionsOf(ctx, {
+    ...keyed,
+    level: consistency,
+    bookmark: consistency === 'session' ? sessionOf(ctx) : {},
+    fallback: isInstalledSnapshot ? ctx.currentFallbackPool() : null,
+    fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
+    isEarly: true,
+    seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
+  });
+  const sentAt = edge.now();
+  const lookup = await sendLookup(ctx, options);
+  return { lookup, sentAt, options, signature: lookupSignature(snapshot.shardMap, options) };
+}
+
+/** False also if the lookup depends on an auth service's response. */
+function reachesCache({ route, guards }: RequestContext): boolean {
+  if (!route.cache.enabled || route.respond !== undefined || isUnconditional(route.rewrite)) return false;
+  return ![route, ...guards].some(({ forwardAuth }) => forwardAuth);
+}

@@ -1,0 +1,281 @@
+// Builds the responses for clients: from a cache hit, from a stale response that may be served after all, or from an
+// origin.
+
+import { fallbackFieldsToClient, fallbackOf } from '../../../../core/cache/fallback.ts';
+import { withOwnCookies } from '../../../../core/cache/own-cookies.ts';
+import {
+  isPlainFullRequest,
+  notModifiedFields,
+  respondFromStored,
+  type ServedResponse,
+} from '../../../../core/cache/serving/respond.ts';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { withoutRange } from '../../../../core/cache/storing/range-fill.ts';
+import { appendCacheStatus, type CacheStatus } from '../../../../core/http/caching/cache-status.ts';
+import { keepPrivate } from '../../../../core/http/caching/keep-private.ts';
+import type { ByteRange } from '../../../../core/http/caching/ranges.ts';
+import type { Fields } from '../../../../core/http/fields.ts';
+import { fieldsToClient } from '../../../../core/http/forwarding/forward-fields.ts';
+import { encodeBookmark } from '../../../../core/replication/client/bookmark.ts';
+import { discard } from '../../../../runtime/discard.ts';
+import type { OriginResult } from '../../attempts/make-attempt.ts';
+import type { StoredBody } from '../../bodies/body-source.ts';
+import { SharedBodyReader } from '../../bodies/send-shared.ts';
+import { noteMiss } from '../../diagnostics/diagnose-request.ts';
+import { hasNoContent, type OriginResponse } from '../../origin/origin-message.ts';
+import { affinityCookie } from '../../pools/client-affinity.ts';
+import { editHeaders, headersOf } from '../../request/headers.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+import type { ResponseFilter } from '../../request/stage.ts';
+import { stageState } from '../../request/stage-state.ts';
+import { prepareRouteHeaders } from '../../rules/route-headers.ts';
+import type { CacheForward, CacheHit, Miss } from '../cache-result.ts';
+import { recipientOf } from '../coalescing/resume-body.ts';
+import type { Stored } from '../fill/store.ts';
+import type { FromStale } from '../forward/from-stale.ts';
+import type { Invalidation } from '../shard/purge-keys.ts';
+import { hitHeaders } from './hit-headers.ts';
+import { multipartBody, needsBuffer } from './multipart-body.ts';
+import { isShort, storedBody } from './stored-body.ts';
+
+export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: number): Response {
+  const { stored, body, bodyBytes, ttlSeconds, collapsed = false } = hit;
+  const { method, ownFields, session, route, state } = ctx;
+  state.stored = stored;
+  state.isFallback = fallbackOf(stored) !== null;
+  const status: CacheStatus = { type: 'hit', ttlSeconds, collapsed };
+  // Such headers are for this client alone, so they cannot be shared.
+  if (session !== null || !isPlainFullRequest(stored, { method, fields: ownFields })) {
+    return fromStored(ctx, hit, status, null);
+  }
+  const headers = hitHeaders(stored, route, nowMs, status, () => {
+    const reply = respondFromStored(stored, { method, fields: ownFields }, bodyBytes, nowMs);
+    const fields = withOwnCookies(reply.fields, null, route.cache);
+    const made = headersOf(clientFields(ctx, fields, stored.receivedAt, status, null));
+    prepareRouteHeaders(ctx, made, stored.status, nowMs);
+    return made;
+  });
+  const fullBody = isShort(body)
+    ? body
+    : storedBody(
+        { type: 'whole' },
+        { body, bodyBytes, span: null },
+        recipientOf(ctx, stored),
+        ctx.edge.loans,
+      );
+  state.isPrepared = true;
+  return new Response(fullBody, { status: stored.status, headers, encodeBody: 'manual' });
+}
+
+export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): Response {
+  const { origin, stored, body, bodyBytes } = fromStale;
+  return fromStored(ctx, { stored, body, bodyBytes }, noteStale(ctx, fromStale, isStored), origin);
+}
+
+/** Records that a stale response is served, and returns its Cache-Status. */
+export function noteStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): CacheStatus {
+  const { cached, origin, stored, reason } = fromStale;
+  ctx.state.stored = stored;
+  ctx.state.isFallback = fallbackOf(stored) !== null;
+  if (origin?.response.status === 304) {
+    // A stored response has no Age header.
+    const fields = [...stored.fields, ...origin.response.fields.filter(([name]) => name === 'age')];
+    noteMiss(ctx, {
+      lookupReason: cached.reason,
+      notStored: null,
+      stored,
+      response: { status: stored.status, fields },
+    });
+  }
+  return {
+    type: 'forward',
+    forward: cached.forward,
+    ...(origin ? { forwardStatus: origin.response.status } : {}),
+    stored: isStored,
+    collapsed: cached.skipsOrigin ?? false,
+    ...detailOf(cached.forward, reason),
+  };
+}
+
+/** Records that a response is stored as a head, and returns its Cache-Status. */
+export function noteHead(ctx: RequestContext, cached: CacheForward, { response }: OriginResult): CacheStatus {
+  const { forward, reason } = cached;
+  noteMiss(ctx, { lookupReason: reason, notStored: null, stored: ctx.state.stored, response });
+  return {
+    type: 'forward',
+    forward,
+    forwardStatus: response.status,
+    stored: true,
+    ...detailOf(forward, reason),
+  };
+}
+
+/** Responds from the head of a sliced response. `origin` is the response that has brought or confirmed it. */
+export async function respondFromHead(
+  ctx: RequestContext,
+  head: StoredResponse,
+  reply: ServedResponse,
+  body: BodyInit | null,
+  cacheStatus: CacheStatus,
+  origin: OriginResult | null,
+): Promise<Response> {
+  ctx.state.stored = head;
+  const isSuccess = origin !== null && origin.response.status < 400;
+  const fields = withOwnCookies(reply.fields, isSuccess ? origin.response.fields : null, ctx.route.cache);
+  const headers = headersOf(clientFields(ctx, fields, head.receivedAt, cacheStatus, origin));
+  if (isSuccess) await pinClient(ctx, origin);
+  return new Response(body, { status: reply.status, headers, encodeBody: 'manual' });
+}
+
+export async function respondFromOrigin(
+  ctx: RequestContext,
+  cached: Miss,
+  origin: OriginResult,
+  stored: Stored & { readonly invalidation: Invalidation },
+): Promise<Response> {
+  const { response, receivedAt } = origin;
+  ctx.state.isFallback = ctx.fallbackNameOf(origin.pool) !== null;
+  const cacheStatus = forwardStatus(cached, origin, stored);
+  if (cached.type !== 'off') {
+    const notStored = stored.plan.type === 'none' ? stored.plan.reason : null;
+    noteMiss(ctx, { lookupReason: cached.reason, notStored, stored: ctx.state.stored, response });
+  }
+  const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
+  const request = { method: ctx.method, fields: ctx.ownFields };
+  const notModified =
+    origin.isUnconditional && notModifiedFields({ status: response.status, fields }, request, receivedAt);
+  // A fill goes on without its client.
+  if (notModified && stored.body instanceof ReadableStream) discard(stored.body);
+  const clientResponse = notModified
+    ? new Response(null, { status: 304, headers: headersOf(notModified) })
+    : withFields(response, fields, stored.body);
+  await pinClient(ctx, origin);
+  return clientResponse;
+}
+
+/** The origin's response with these fields and this body. */
+function withFields(
+  { status, reason, fields: before, platform }: OriginResponse,
+  fields: Fields,
+  body: BodyInit | null,
+): Response {
+  if (platform === null) {
+    const headers = headersOf(fields);
+    return new Response(body, { status, statusText: reason, headers, encodeBody: 'manual' });
+  }
+  // As an init, the runtime's own response keeps its WebSocket, and its body is not encoded again.
+  const response = new Response(body, platform);
+  editHeaders(response.headers, before, fields);
+  return response;
+}
+
+const affinityCookies = stageState<string | null>();
+
+/** A failure pins no client to its backend. */
+async function pinClient(
+  { affinity, edge, target, state }: RequestContext,
+  { response, backend }: OriginResult,
+): Promise<void> {
+  if (affinity !== null && response.status < 500)
+    affinityCookies.set(state, await affinityCookie(affinity, backend, target, edge.now()));
+}
+
+/** The cookie is for one client, so no shared cache on the way may keep the response (RFC 9111 §7.3). */
+export const addAffinityCookie: ResponseFilter = ({ state }, { headers }) => {
+  const cookie = affinityCookies.get(state);
+  if (!cookie) return;
+  headers.append('set-cookie', cookie);
+  keepPrivate(headers);
+};
+
+interface StoredContent {
+  readonly stored: StoredResponse;
+  readonly body: StoredBody | SharedBodyReader;
+  readonly bodyBytes: number;
+  readonly span?: ByteRange | null;
+}
+
+function fromStored(
+  ctx: RequestContext,
+  { stored, body, bodyBytes, span = null }: StoredContent,
+  cacheStatus: CacheStatus,
+  origin: OriginResult | null,
+): Response {
+  const { request, ownFields, edge, route } = ctx;
+  // A body whose length is not known yet has no ranges.
+  const isLengthUnknown = body instanceof SharedBodyReader && bodyBytes === 0;
+  const replyFor = (fields: Fields) =>
+    respondFromStored(stored, { method: request.method, fields }, bodyBytes, edge.now());
+  let reply = replyFor(isLengthUnknown ? withoutRange(ownFields) : ownFields);
+  const isBuffered = needsBuffer(reply.body, body);
+  const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
+  // RFC 9110 §14.2: "A server MAY ignore the Range header field."
+  if (isBuffered && memory === null && stored.part === null) reply = replyFor(withoutRange(ownFields));
+  const confirmation = origin?.response.status === 304 ? origin.response.fields : null;
+  const fields = withOwnCookies(reply.fields, confirmation, route.cache);
+  const headers = headersOf(clientFields(ctx, fields, stored.receivedAt, cacheStatus, origin));
+  const init = { status: reply.status, headers, encodeBody: 'manual' } as const;
+  const client = recipientOf(ctx, stored);
+  const content =
+    reply.body.type === 'ranges'
+      ? multipartBody(reply.body, { body, bodyBytes, span }, headers, client, edge.loans, memory)
+      : storedBody(reply.body, { body, bodyBytes, span }, client, edge.loans);
+  return new Response(content, init);
+}
+
+const BACKEND_FIELD = 'roundel-backend';
+
+/** The origin's fields as the client gets them, before the route's changes. */
+function clientFields(
+  ctx: RequestContext,
+  fields: Fields,
+  receivedAt: number,
+  cacheStatus: CacheStatus | null,
+  origin: OriginResult | null,
+): Fields {
+  const { route, session } = ctx;
+  let made = fieldsToClient({ fields, receivedAt });
+  if (ctx.state.isFallback) made = fallbackFieldsToClient(made);
+  if (origin?.response.echoes) made = [...made, ...origin.response.echoes];
+  if (cacheStatus) {
+    const key = route.cache.exposeKey ? { key: ctx.keyedUrl.key } : {};
+    made = appendCacheStatus(made, { ...cacheStatus, ...key });
+  }
+  if (session !== null) made = [...made, ['roundel-bookmark', encodeBookmark(session)]];
+  if (route.response.exposeBackend && origin) {
+    made = [
+      ...made.filter(([name]) => name !== BACKEND_FIELD),
+      [BACKEND_FIELD, `${origin.pool.name}/${origin.backend.id}`],
+    ];
+  }
+  return made;
+}
+
+/** null on a route without a cache. */
+function forwardStatus(
+  cached: Miss,
+  { response, ownStatus = response.status }: OriginResult,
+  { plan, backgroundFill, invalidation }: Stored & { readonly invalidation: Invalidation },
+): CacheStatus | null {
+  if (cached.type === 'off') return null;
+  const isUnconfirmed = invalidation === 'not-confirmed';
+  const detail = isUnconfirmed ? 'invalidation-not-confirmed' : (backgroundFill?.detail ?? null);
+  const notStored = plan.type === 'none' ? plan.reason : null;
+  return {
+    type: 'forward',
+    forward: cached.forward,
+    forwardStatus: ownStatus,
+    stored: (plan.type === 'fill' && isSureToFit(response)) || invalidation === 'done-and-stored',
+    ...detailOf(cached.forward, detail ?? notStored ?? cached.reason),
+  };
+}
+
+/** A body of unknown length may turn out to be too large for the cache after the headers were sent. */
+function isSureToFit({ body, bodyBytes, status }: OriginResponse): boolean {
+  return bodyBytes !== null || body === null || hasNoContent(status);
+}
+
+/** A detail that only repeats the word after `fwd=` is left out. */
+function detailOf(forward: string, detail: string | null): { readonly detail?: string } {
+  return detail === null || detail === forward ? {} : { detail };
+}

@@ -1,0 +1,52 @@
+// Converts a shard's reply to a cache lookup into the `CacheResult` that the request handler acts on. A shard failure
+// or a hit with unreadable metadata becomes a bypass.
+import { discard } from '../../../../runtime/discard.ts';
+import type { Lookup } from '../../../shards/cache-client.ts';
+import type { ShardFailure } from '../../../shards/shard-call.ts';
+import type { CacheResult } from '../cache-result.ts';
+import { readStored } from './read-stored.ts';
+
+export function toCacheResult(lookup: Lookup | ShardFailure, key: string): CacheResult {
+  if (lookup.type !== 'decision') {
+    return { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' };
+  }
+  const { decision, meta, body, chunks, bodyBytes, span = null, lease, hasFreshVariant = false } = lookup;
+  if (decision.type === 'not-cached') return { type: 'not-cached', detail: decision.reason };
+  const stored = meta === null ? null : readStored(meta);
+  if (decision.type === 'hit') {
+    const { ttlSeconds } = decision;
+    const refresh = decision.refresh && lease !== null ? { key, lease, hasFreshVariant } : null;
+    if (stored !== null) return { type: 'hit', stored, body, chunks, bodyBytes, span, ttlSeconds, refresh };
+    discard(body);
+    return { type: 'bypass', forward: 'bypass', reason: 'unreadable-entry' };
+  }
+  const { isFirst = false, isCrawl = false, isWatched = false } = lookup;
+  const { forward, reason } = isFirst
+    ? { ...decision, reason: isCrawl ? 'crawl' : 'first-request' }
+    : decision;
+  if (forward === 'bypass') {
+    discard(body);
+    return { type: 'bypass', forward, reason };
+  }
+  const offered = decision.type === 'offer' ? decision.tags : [];
+  const forwarded = {
+    type: 'forward',
+    key,
+    forward,
+    reason,
+    lease: isFirst ? null : lease,
+    flight: lookup.flight,
+    ...(isCrawl && { crawlToken: lease }),
+    ...(isWatched && { isWatched }),
+    offered,
+    hasFreshVariant,
+    sibling: lookup.siblingMeta === undefined ? null : readStored(lookup.siblingMeta),
+  } as const;
+  if (decision.type === 'extend') {
+    const part = stored && { stored, body, bodyBytes, rest: decision.rest };
+    return { ...forwarded, stale: null, part };
+  }
+  const canRevalidate = decision.type === 'revalidate';
+  const stale = stored && { stored, body, bodyBytes, canRevalidate };
+  return { ...forwarded, stale, part: null };
+}

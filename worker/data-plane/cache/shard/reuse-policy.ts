@@ -1,0 +1,42 @@
+// Extracts the part of a route's cache policy that a shard needs to decide whether a stored response may be reused. It
+// is sent with every lookup.
+
+import type { LegacyRules, ReusePolicy } from '../../../../core/cache/policy.ts';
+import { POOL_PART, ROUTE_PART } from '../../../../core/cache/route-scope.ts';
+import type { Route } from '../../../../core/config/schema/schema.ts';
+import type { EdgeSnapshot } from '../../../isolate/edge.ts';
+
+const policies = new WeakMap<Route, ReusePolicy>();
+
+/** Built once for each route of a configuration version. */
+export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; route: Route }): ReusePolicy {
+  let policy = policies.get(route);
+  if (policy === undefined) {
+    const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds, maxSlicedBytes } = route.cache;
+    const routedSince =
+      snapshot.routedSince?.[snapshot.config.routes.indexOf(route)] ?? Number.MAX_SAFE_INTEGER;
+    const legacy = legacyRulesOf(route, routedSince);
+    policy = {
+      requestDirectives,
+      staleWhileRevalidateSeconds,
+      maxTtlSeconds,
+      legacy,
+      ...(maxSlicedBytes > 0 && { maxSlicedBytes }),
+    };
+    policies.set(route, policy);
+  }
+  return policy;
+}
+
+/** Releases up to 0.2.0 named a route in the key only if it was restricted, and a pool only under a split. */
+function legacyRulesOf(route: Route, routedSince: number): LegacyRules {
+  const { match, allow, basicAuth, forwardAuth, split, cache } = route;
+  const { clients, headers, cookies, query } = match;
+  const restrictions = [clients, headers, cookies, query, allow, basicAuth, forwardAuth, cache.purgeAllow];
+  const omittedParts = [
+    ...(restrictions.every((setting) => setting === undefined) ? [ROUTE_PART] : []),
+    ...(split === undefined ? [POOL_PART] : []),
+  ];
+  const { targetedFields, shareWithCredentials } = cache;
+  return { routedSince, omittedParts, targetedFields, shareWithCredentials };
+}
