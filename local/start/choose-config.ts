@@ -1,31 +1,38 @@
 // Chooses the configuration of a start: `--origin`, `--config`, or the roundel.json of the folder.
-import { existsSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isLoopbackUrl } from '../support/local-address.ts';
-import { StartError } from '../support/start-error.ts';
 import { documentDigest } from './adopt-config.ts';
-import { type InitialConfig, readConfigFile } from './initial-config.ts';
-import { originsConfig } from './origins-config.ts';
+import { type InitialConfig, isMarked, readConfigFile } from './initial-config.ts';
+import { type Origins, originsConfig } from './origins-config.ts';
 import type { StartOptions } from './start-options.ts';
 
 const PROJECT_FILE = 'roundel.json';
 
-/** Null if there is none. Throws a StartError. */
-export function chooseConfig(
-  { origins, config, host, port }: StartOptions,
-  folder: string,
-): InitialConfig | null {
+/** Null if there is none, or with `--origin`. Throws a StartError. */
+export function chooseFile({ origins, config }: StartOptions, folder: string): InitialConfig | null {
   if (config !== null) return readConfigFile(config, folder);
-  if (origins === null) {
-    if (!existsSync(join(folder, PROJECT_FILE))) return null;
-    return { ...readConfigFile(PROJECT_FILE, folder), isFound: true };
-  }
-  const isOwnHost = (url: string) =>
-    new URL(url).hostname === host ||
-    (isLoopbackUrl(url) && ['localhost', '127.0.0.1', '0.0.0.0', '::'].includes(host));
-  const own = origins.urls.find((url) => isOwnHost(url) && new URL(url).port === String(port));
-  if (own) throw new StartError(`The origin ${own} has the edge's own address: choose another --port`);
-  // Cached responses belong to a route id, and those of an earlier start may be from quite another site.
-  const digest = documentDigest(JSON.stringify({ ...origins, urls: origins.urls.toSorted() }));
-  return { type: 'origins', text: JSON.stringify(originsConfig(origins, `site-${digest.slice(0, 8)}`)) };
+  if (origins !== null || !existsSync(join(folder, PROJECT_FILE))) return null;
+  return { ...readConfigFile(PROJECT_FILE, folder), isFound: true };
+}
+
+/** The state directory must be locked. */
+export function configOfOrigins(origins: Origins, stateFolder: string): InitialConfig {
+  const configOf = (flags: Origins, id: string | number) =>
+    ({ type: 'origins', text: JSON.stringify(originsConfig(flags, `site-${id}`)) }) as const;
+  const sorted = { ...origins, urls: origins.urls.toSorted() };
+  // What release 0.3.0 made of the same command stays: replacing it would change the Host, empty the cache and undo
+  // changes made through the API.
+  const earlier = configOf(
+    { ...origins, passHost: false },
+    documentDigest(JSON.stringify(sorted)).slice(0, 8),
+  );
+  if (origins.passHost === undefined && isMarked(earlier, stateFolder)) return earlier;
+  // Cached responses belong to a route id, and those of an earlier start may be from quite another site. So each
+  // configuration keeps a number of its own, which is its line in this file.
+  const file = join(stateFolder, 'origin-routes');
+  const known = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [''];
+  const digest = documentDigest(configOf(sorted, '').text);
+  if (known.includes(digest)) return configOf(origins, known.indexOf(digest));
+  appendFileSync(file, `\n${digest}`);
+  return configOf(origins, known.length);
 }

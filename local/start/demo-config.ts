@@ -1,4 +1,5 @@
 // The demo configuration of `npm start`: four mock origins in round robin, with some of the paths cached.
+import { isDeepStrictEqual } from 'node:util';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 
 export const DEMO_ORIGINS = ['a', 'b', 'c', 'd'] as const;
@@ -30,12 +31,5 @@ export function demoConfig(urls: readonly string[]): ConfigDocument {
 export function isDemoConfig(document: unknown): boolean {
   const { pools } = document as ConfigDocument;
   const urls = (pools?.demo?.backends ?? []).map(({ url }) => url);
-  return JSON.stringify(sorted(document)) === JSON.stringify(sorted(demoConfig(urls)));
-}
-
-function sorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(sorted);
-  if (typeof value !== 'object' || value === null) return value;
-  const entries = Object.entries(value).map(([key, child]) => [key, sorted(child)] as const);
-  return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
+  return isDeepStrictEqual(document, demoConfig(urls));
 }

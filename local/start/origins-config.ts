@@ -3,18 +3,21 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { parseHostAndPort, parseOriginUrl } from '../../core/config/values/origin-url.ts';
-import { parseIp } from '../../core/http/ip.ts';
+import { hostnameOf, isAddress } from '../../core/origins/transport.ts';
 import { StartError } from '../support/start-error.ts';
 
 export interface Origins {
   readonly urls: readonly string[];
   readonly hostHeader?: string | undefined;
+  /** Undefined: each origin's URL decides. */
+  readonly passHost?: boolean | undefined;
   readonly ttlSeconds?: number | undefined;
 }
 
 export interface OriginFlags {
   readonly origin?: readonly string[];
   readonly hostHeader?: string;
+  readonly passHost?: boolean;
   readonly ttl?: number;
 }
 
@@ -26,31 +29,40 @@ export const withOriginFlags = (command: Command): Command =>
   command
     .option('--origin <url>', 'a server to balance, health-check and cache; repeat it for each', addOrigin)
     .option('--ttl <seconds>', 'with --origin: TTL of responses that have none', ttlOf)
-    .option(
-      '--host-header <name>',
-      'with --origin: Host header for the origins (default: their own)',
-      hostOf,
-    );
+    .option('--pass-host', "with --origin: send the visitor's Host (default for localhost and IP addresses)")
+    .option('--no-pass-host', 'with --origin: send each origin its own Host (default for other names)')
+    .option('--host-header <name>', 'with --origin: send this Host instead', hostOf);
 
 /** Null without `--origin`. Throws a StartError. */
-export function originsOf({ origin, hostHeader, ttl }: OriginFlags): Origins | null {
-  if (origin) return { urls: origin, hostHeader, ttlSeconds: ttl };
-  if (hostHeader === undefined && ttl === undefined) return null;
-  throw new StartError(`${ttl === undefined ? '--host-header' : '--ttl'} needs --origin`);
+export function originsOf({ origin, hostHeader, passHost, ttl }: OriginFlags): Origins | null {
+  if (passHost && hostHeader) throw new StartError('Cannot use both --pass-host and --host-header');
+  if (origin) return { urls: origin, hostHeader, passHost, ttlSeconds: ttl };
+  if ((hostHeader ?? passHost ?? ttl) === undefined) return null;
+  throw new StartError('--ttl, --pass-host, --no-pass-host and --host-header need --origin');
 }
 
-export function originsConfig({ urls, hostHeader, ttlSeconds }: Origins, routeId: string): ConfigDocument {
+export function originsConfig(
+  { urls, hostHeader, passHost, ttlSeconds }: Origins,
+  routeId: string,
+): ConfigDocument {
+  // An application compares Host with Origin, and builds links from it. A name, even one under .localhost, may select
+  // a virtual host, which would not know the visitor's.
+  const getsVisitorsHost = ({ hostname }: URL) =>
+    passHost ?? (hostname === 'localhost' || isAddress(hostname));
+  const isPassing = !hostHeader && urls.some((url) => getsVisitorsHost(new URL(url)));
   const ids = urls.map((url) => new URL(url).host.replaceAll(/[^\w.-]+/g, '-').replace(/^-/, ''));
   const backends = urls.map((url, i) => {
     const id = ids[i] ?? '';
     const isUsable = id.length <= ID_LENGTH_MAX && ids.indexOf(id) === i;
-    const { protocol, hostname } = new URL(url);
+    const own = new URL(url);
+    // `passHost` applies to a whole pool, except to backends with a `hostHeader`.
+    const host = isPassing && !getsVisitorsHost(own) ? own.host : hostHeader;
     // Certificates rarely name an address.
-    const tlsServerName = protocol === 'https:' && isAddress(hostname) && hostHeader?.replace(/:\d+$/, '');
+    const tlsServerName = own.protocol === 'https:' && isAddress(own.hostname) && host && hostnameOf(host);
     return {
       id: isUsable ? id : `${id.slice(0, ID_LENGTH_MAX)}_${i + 1}`,
       url,
-      ...(hostHeader && { hostHeader }),
+      ...(host && { hostHeader: host }),
       ...(tlsServerName && !isAddress(tlsServerName) && { tlsServerName }),
     };
   });
@@ -58,6 +70,7 @@ export function originsConfig({ urls, hostHeader, ttlSeconds }: Origins, routeId
     pools: {
       web: {
         backends,
+        ...(isPassing && { passHost: true }),
         strategy: { type: 'round-robin' },
         // No path exists everywhere, and a redirect, 401 or 404 shows just as well that the server is up.
         health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] } },
@@ -72,8 +85,6 @@ export function originsConfig({ urls, hostHeader, ttlSeconds }: Origins, routeId
     ],
   };
 }
-
-const isAddress = (host: string): boolean => host.startsWith('[') || parseIp(host) !== null;
 
 function addOrigin(text: string, earlier: readonly string[] = []): string[] {
   const parsed = parseOriginUrl(withScheme(text.trim()));

@@ -26,7 +26,7 @@ import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-
 import { openStateFolder } from '../workerd/state-folder.ts';
 import { workerSettings } from '../workerd/worker-settings.ts';
 import { openAccessLog } from './access-log.ts';
-import { chooseConfig } from './choose-config.ts';
+import { chooseFile, configOfOrigins } from './choose-config.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './demo-config.ts';
 import { EventPrinter } from './event-printer.ts';
 import { FirstProcess } from './first-process.ts';
@@ -163,10 +163,11 @@ async function start(options: StartOptions): Promise<void> {
   if (logsToStdout) firstProcess.onLine = (line) => accessLog?.write(line);
   (logsToStdout ? undoAtExit : undo).push(() => Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]));
   reopenLog = async () => accessLog?.reopen();
-  const given = chooseConfig(options, folder);
-  const hasMocks = options.mocks && (given === null || options.isMockPortGiven);
+  const chosenFile = chooseFile(options, folder);
   const state = await openStateFolder(stateFolderOf(options.state), notify, succession);
   undoAtExit.push(state.release);
+  const given = options.origins ? configOfOrigins(options.origins, state.path) : chosenFile;
+  const hasMocks = options.mocks && (given === null || options.isMockPortGiven);
   const generation: Generation = {
     number: succession?.generation ?? 0,
     socketFolder: succession?.socketFolder ?? (await ownSocketFolder(state.path)),
@@ -359,11 +360,11 @@ async function start(options: StartOptions): Promise<void> {
     lockFd: state.lockFd,
   });
   const origins =
-    options.origins === null || isChanged
+    given?.type !== 'origins' || isChanged
       ? null
       : {
-          urls: options.origins.urls,
-          advice: cacheAdvice(await tryOrigins(url, control), Boolean(options.origins.ttlSeconds), flags),
+          pool: JSON.parse(given.text).pools.web,
+          advice: cacheAdvice(await tryOrigins(url, control), Boolean(options.origins?.ttlSeconds), flags),
         };
   const greeting = welcome({
     edge,

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { secretNameProblem } from '../../core/config/values/resolve-secret.ts';
+import { encodingOf } from '../../core/decode-text.ts';
 import { sentenceOf } from '../support/start-error.ts';
 
 type Variables = Readonly<Record<string, string | undefined>>;
@@ -38,14 +39,18 @@ export function settingsIn(file: Variables, environment: Variables) {
   const isTaken = (name: string) => name.endsWith('_SECRET');
   return {
     taken: Object.fromEntries(own.filter(([name]) => isTaken(name))),
-    ignored: own.map(([name]) => name).filter((name) => !isTaken(name)),
+    // Every project has an admin token there, and the banner shows the one that applies.
+    ignored: own.map(([name]) => name).filter((name) => !isTaken(name) && name !== 'ROUNDEL_ADMIN_TOKEN'),
   };
 }
 
 /** Nothing if there is no such file. One that cannot be read does not prevent a start that may need none of it. */
 export function readDevVars(folder: string, notify: (line: string) => void): Record<string, string> {
   try {
-    return parseDevVars(readFileSync(join(folder, '.dev.vars'), 'utf8'));
+    const bytes = readFileSync(join(folder, '.dev.vars'));
+    const encoding = encodingOf(bytes);
+    if (typeof encoding !== 'string') throw new Error(`it ${encoding.why}`);
+    return parseDevVars(new TextDecoder(encoding).decode(bytes));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
       notify(`ignoring .dev.vars: ${sentenceOf(error)}`);

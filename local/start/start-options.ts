@@ -1,5 +1,6 @@
 // The command line of `npm start` and `roundel start`.
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
+import { isLoopbackUrl } from '../support/local-address.ts';
 import { isPackage } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 import { versionOfPackage } from '../support/version-of-package.ts';
@@ -28,18 +29,13 @@ const COMMAND = isPackage ? 'roundel start' : 'npm start --';
 const PORT_MAX = 65_535;
 const DRAIN_SECONDS_MAX = 86_400;
 const PROCESSES_MAX = 128;
+const UNSET = { config: null, state: null, accessLog: null, backups: null, redisPort: null, processes: null };
 
-function integerUpTo(max: number): (text: string) => number {
+function integerUpTo(max: number, min = 0): (text: string) => number {
   return (text) => {
-    if (!/^\d{1,5}$/.test(text) || Number(text) > max) throw new InvalidArgumentError(`It must be 0–${max}.`);
-    return Number(text);
+    if (/^\d{1,5}$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+    throw new InvalidArgumentError(`It must be ${min}–${max}.`);
   };
-}
-
-function processCount(text: string): number {
-  const count = /^\d{1,3}$/.test(text) ? Number(text) : 0;
-  if (count < 1 || count > PROCESSES_MAX) throw new InvalidArgumentError(`It must be 1–${PROCESSES_MAX}.`);
-  return count;
 }
 
 function notEmpty(text: string): string {
@@ -73,7 +69,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     .option(
       '--processes <n>',
       'number of workerd processes (default: one per core, 3 on two cores, at most 8)',
-      processCount,
+      integerUpTo(PROCESSES_MAX, 1),
     )
     .option(
       '--backups <folder>',
@@ -117,33 +113,18 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     const sentence = error.message.replace(/^error: /, '').replaceAll(/\s*\n\s*/g, ' ');
     throw new StartError(`${sentence} (${COMMAND} --help lists the options)`);
   }
-  const {
-    config = null,
-    state = null,
-    accessLog = null,
-    backups = null,
-    redisPort = null,
-    processes = null,
-    origin,
-    hostHeader,
-    ttl,
-    ...rest
-  } = command.opts();
-  const origins = originsOf({ origin, hostHeader, ttl });
-  if (origins !== null && config !== null)
+  const { origin, hostHeader, passHost, ttl, ...rest } = command.opts();
+  const origins = originsOf({ origin, hostHeader, passHost, ttl });
+  const { config, host, port } = rest;
+  if (origins !== null && config !== undefined)
     throw new StartError(
       `Cannot use both --origin and --config: add the origins to ${config}, or start without it`,
     );
+  const isOwnHost = (url: string) =>
+    new URL(url).hostname === host ||
+    (isLoopbackUrl(url) && ['localhost', '127.0.0.1', '0.0.0.0', '::'].includes(host));
+  const own = origins?.urls.find((url) => isOwnHost(url) && new URL(url).port === String(port));
+  if (own) throw new StartError(`The origin ${own} has the edge's own address: choose another --port`);
   const isMockPortGiven = command.getOptionValueSource('mockPort') === 'cli';
-  return {
-    origins,
-    config,
-    state,
-    accessLog,
-    backups,
-    redisPort,
-    processes,
-    isMockPortGiven,
-    ...rest,
-  } as StartOptions;
+  return { ...UNSET, origins, isMockPortGiven, ...rest } as StartOptions;
 }

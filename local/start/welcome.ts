@@ -1,6 +1,11 @@
 // The banner that `roundel start` prints once requests can be served: URLs, the admin token and example commands.
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 
+interface Pool {
+  readonly backends: readonly { readonly url: string; readonly hostHeader?: string }[];
+  readonly passHost?: boolean;
+}
+
 export interface WelcomeInput {
   readonly edge: Pick<ServedEdge, 'prefix' | 'redisPort'>;
   readonly url: string;
@@ -10,8 +15,8 @@ export interface WelcomeInput {
   readonly isDemo: boolean;
   /** The path of the configuration file in use. */
   readonly file: string | null;
-  /** The URLs of `--origin`, and what to know about caching them. */
-  readonly origins: { readonly urls: readonly string[]; readonly advice: readonly string[] } | null;
+  /** The pool of `--origin`, and what to know about caching it. */
+  readonly origins: { readonly pool: Pool; readonly advice: readonly string[] } | null;
 }
 
 export function welcome({ edge, url, adminToken, settings, isDemo, file, origins }: WelcomeInput): string {
@@ -38,7 +43,7 @@ export function welcome({ edge, url, adminToken, settings, isDemo, file, origins
       ? []
       : [`  Redis clients  redis-cli -p ${edge.redisPort} --user NAMESPACE --pass ${token}`]),
     ...(file === null ? [] : [`  configuration  ${file}`]),
-    ...(origins?.urls ?? []).map((origin) => `  origin         ${origin}`),
+    ...(origins === null ? [] : originLines(origins.pool)),
     '',
     ...tries.map((line) => `  ${line}`),
     '',
@@ -46,4 +51,13 @@ export function welcome({ edge, url, adminToken, settings, isDemo, file, origins
     '  Ctrl-C stops everything.',
     '',
   ].join('\n');
+}
+
+function originLines({ backends, passHost }: Pool): string[] {
+  const usual = passHost
+    ? "the visitor's Host (--no-pass-host sends its own)"
+    : "its own Host (--pass-host sends the visitor's)";
+  return backends.map(
+    ({ url, hostHeader }) => `  origin         ${url} gets ${hostHeader ? `the Host ${hostHeader}` : usual}`,
+  );
 }

@@ -1,12 +1,18 @@
 // `roundel start` for the user's own servers: `--origin`, the roundel.json of a project, and when there are mocks.
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import type { RequestListener } from 'node:http';
+import { get, type RequestListener } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { adviceFor } from '../../core/cache/not-cached-reasons.ts';
+import { documentDigest } from '../../local/start/adopt-config.ts';
 import { mockPorts } from '../../local/start/mocks-on-demand.ts';
 import { checkPorts } from '../../local/start/preflight.ts';
+import { repository } from '../../local/support/repository.ts';
 import { ApiClient } from '../../worker/api/client.ts';
 import { startLocalServer } from '../support/local-server.ts';
 import { onlyIf } from '../support/only-if.ts';
@@ -54,6 +60,13 @@ async function start(...args: string[]) {
 const write = (name: string, content: unknown) =>
   writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
 const responding = (body: string) => ({ routes: [{ id: 'all', respond: { status: 200, body } }] });
+
+const hostEcho = () =>
+  origin(({ headers }, response) => response.setHeader('Cache-Control', 'max-age=600').end(headers.host));
+const hostOfForm = async (url: string) =>
+  (await fetch(`${url}/login`, { method: 'POST', body: 'a=b' })).text();
+const textFor = async (url: string, Host: string) =>
+  text((await once(get(url, { headers: { Host } }), 'response'))[0]);
 
 describe('--origin', () => {
   it('balances and health-checks origins without a home page, and caches only what they allow', async () => {
@@ -110,6 +123,51 @@ describe('--origin', () => {
     expect(await second.text('/')).toMatch(/^b /);
   });
 
+  it("sends the visitor's Host, until --no-pass-host, and caches each host's pages apart", async () => {
+    const { url } = await hostEcho();
+    const first = await start('--origin', url);
+    const { host, port } = new URL(first.url);
+    expect(await hostOfForm(first.url)).toBe(host);
+    await waitUntil(() => first.isHit('/page'));
+    const other = await textFor(`${first.url}/page`, 'www.example.com');
+    expect([await first.text('/page'), other]).toEqual([host, 'www.example.com']);
+    expect(first.stdout()).toContain('--no-pass-host');
+    await first.stop();
+    const second = await start('--origin', url, '--no-pass-host', '--port', port);
+    const own = new URL(url).host;
+    expect([await hostOfForm(second.url), await second.text('/page')]).toEqual([own, own]);
+    expect(second.stdout()).toContain('--pass-host');
+  });
+
+  it('keeps the Host, cache and changes of a state directory of 0.3.0', { tags: 'slow' }, async () => {
+    const { url } = await hostEcho();
+    const own = new URL(url).host;
+    // That release stored this configuration as it does a file, and marked it as that of --origin.
+    const web = {
+      backends: [{ id: own.replace(':', '-'), url }],
+      strategy: { type: 'round-robin' },
+      health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] } },
+    };
+    const id = `site-${documentDigest(JSON.stringify({ urls: [url] })).slice(0, 8)}`;
+    const config = { pools: { web }, routes: [{ id, pool: 'web', cache: { enabled: true } }] };
+    write('old.json', config);
+    const old = await start('--config', 'old.json');
+    await waitUntil(() => old.isHit('/page'));
+    const { version } = await old.api.putConfig({ ...config, pools: { web, added: web } });
+    await old.stop();
+    write('state/config-given', `origins ${documentDigest(JSON.stringify(config))}\n`);
+    write('state/config-source', 'origins');
+    const flags = ['--origin', url, '--port', new URL(old.url).port];
+    const same = await start(...flags);
+    expect(await same.isHit('/page')).toBe(true);
+    const restart = [join(repository, 'local/restart.ts'), '--state', join(folder, 'state')];
+    await promisify(execFile)(process.execPath, restart);
+    expect([await hostOfForm(same.url), (await same.api.config()).version]).toEqual([own, version]);
+    await same.stop();
+    const passing = await start(...flags, '--pass-host');
+    expect(await passing.text('/page')).toBe(new URL(passing.url).host);
+  });
+
   it("sends another Host over the runtime's own connections", { tags: 'slow' }, async () => {
     const { url } = await origin(({ headers, rawHeaders }, response) =>
       response.end(`${headers.host} ${rawHeaders.find((name) => /^x-name$/i.test(name))}`),
@@ -149,12 +207,18 @@ describe('a project', () => {
       pools: { web: { backends: [{ id: 'a', url }], affinity: { type: 'cookie' } } },
       routes: [{ id: 'all', pool: 'web' }],
     });
-    write('.dev.vars', 'ROUNDEL_AFFINITY_SECRET=a-secret-for-cookies\nROUNDEL_READ_TOKEN=read\n');
+    write(
+      '.dev.vars',
+      'ROUNDEL_AFFINITY_SECRET=a-secret-for-cookies\nROUNDEL_READ_TOKEN=read\nROUNDEL_ADMIN_TOKEN=admin\n',
+    );
     const edge = await start();
     expect((await fetch(edge.url)).headers.get('set-cookie')).toContain('roundel-affinity=');
-    const headers = { Authorization: 'Bearer read' };
-    expect((await fetch(`${edge.url}/_roundel/v1/config`, { headers })).status).toBe(401);
-    expect(edge.stderr()).toContain('ROUNDEL_READ_TOKEN');
+    for (const token of ['read', 'admin']) {
+      const headers = { Authorization: `Bearer ${token}` };
+      expect((await fetch(`${edge.url}/_roundel/v1/config`, { headers })).status).toBe(401);
+    }
+    // `init` writes an admin token into every project, so that one is no news.
+    expect(edge.stderr().match(/ROUNDEL_\w+_TOKEN/g)).toEqual(['ROUNDEL_READ_TOKEN']);
   });
 
   it('replaces the configuration of --origin, and says how to return', { tags: 'slow' }, async () => {

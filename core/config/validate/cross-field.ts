@@ -131,7 +131,7 @@ function checkHost(pool: unknown, path: Path, refuse: ReportIssue): void {
   const backends = getOwn(pool, 'backends');
   if (getOwn(pool, 'passHost') !== true || !Array.isArray(backends)) return;
   backends.forEach((backend: unknown, index) => {
-    if (getOwn(backend, 'binding') !== undefined) return;
+    if ((getOwn(backend, 'binding') ?? getOwn(backend, 'hostHeader')) !== undefined) return;
     const url = getOwn(backend, 'url');
     const parsed = typeof url === 'string' ? parseOriginUrl(url) : null;
     if (!parsed?.ok || !OWN_NAME_ONLY.test(parsed.url.host)) return;

@@ -1,13 +1,25 @@
 // `--origin`: how its values are read, and the configuration that they stand for.
-import { expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
-import { chooseConfig } from '../../../local/start/choose-config.ts';
+import { configOfOrigins } from '../../../local/start/choose-config.ts';
 import { pointsAtMocks } from '../../../local/start/mocks-on-demand.ts';
+import type { Origins } from '../../../local/start/origins-config.ts';
 import { parseStartOptions, type StartOptions } from '../../../local/start/start-options.ts';
 
-const configOf = (line: string) =>
-  JSON.parse(chooseConfig(parseStartOptions(line.split(' ')) as StartOptions, '.')?.text ?? '');
+let state = '';
+beforeEach(() => {
+  state = mkdtempSync(join(tmpdir(), 'roundel-origins-'));
+});
+afterEach(() => rmSync(state, { recursive: true }));
+
+function configOf(line: string) {
+  const { origins } = parseStartOptions(line.split(' ')) as StartOptions;
+  return JSON.parse(configOfOrigins(origins as Origins, state).text);
+}
 
 it.each([
   ['HTTP://App.Example:80/base/', 'http://app.example/base'],
@@ -35,7 +47,10 @@ it.each([
   '--origin 3000 --config my.json',
   '--origin 3000 --ttl 1m',
   '--origin 3000 --host-header http://a.example',
-  '--ttl 60',
+  '--origin 3000 --pass-host --host-header a.example',
+  '--ttl 0',
+  '--pass-host',
+  '--no-pass-host',
 ])('refuses %s', (line) => {
   expect(() => configOf(line)).toThrow(expect.objectContaining({ name: 'StartError' }));
 });
@@ -43,10 +58,31 @@ it.each([
 it.each([
   '--origin 3000',
   `--origin a.example/x --origin a.example/y --origin [::1]:1 --origin ${'a'.repeat(63)}.example --ttl 60`,
+  '--origin 3000 --origin shop.workers.dev',
   '--origin 10.0.0.1 --origin 10.0.0.2 --host-header www.example.com',
 ])('%s is valid, without warnings', (line) => {
   const parsed = parseConfig(configOf(line));
   expect(parsed.ok ? warningsAbout(parsed) : parsed.errors).toEqual([]);
+});
+
+it.each([
+  ['LocalHost:3000', ['visitor']],
+  ['203.0.113.1', ['visitor']],
+  ['[::1]:3000', ['visitor']],
+  ['https://10.0.0.1', ['visitor']],
+  ['a.example', ['own']],
+  ['app.localhost:3000', ['own']],
+  ['web:3000', ['own']],
+  ['3000 --origin a.example --origin web:3000', ['visitor', 'a.example', 'web:3000']],
+  ['3000 --origin a.example --pass-host', ['visitor', 'visitor']],
+  ['3000 --origin a.example --no-pass-host', ['own', 'own']],
+  ['3000 --origin a.example --host-header www.example', ['www.example', 'www.example']],
+])('--origin %s gets the Host %j', (line, expected) => {
+  const { backends, passHost } = configOf(`--origin ${line}`).pools.web;
+  const hosts = backends.map(
+    ({ hostHeader }: { hostHeader?: string }) => hostHeader ?? (passHost ? 'visitor' : 'own'),
+  );
+  expect(hosts).toEqual(expected);
 });
 
 it('expects the certificate of the virtual host at an address', () => {
@@ -69,10 +105,38 @@ it('says how to give several origins', () => {
 
 it('shares cached responses only between starts with the same origins and flags', () => {
   const routeOf = (line: string) => configOf(`--origin 1 ${line}`).routes[0].id;
-  expect(routeOf('--origin 2')).toBe(configOf('--origin 2 --origin 1').routes[0].id);
-  expect(
-    new Set(['--origin 2', '--origin 3', '--ttl 1', '--ttl 2', '--host-header a'].map(routeOf)).size,
-  ).toBe(5);
+  const lines = ['--origin 2', '--origin 3', '--ttl 1', '--ttl 2', '--host-header a', '--no-pass-host'];
+  const ids = lines.map((_, i) => `site-${i + 1}`);
+  expect(lines.map(routeOf)).toEqual(ids);
+  expect(lines.toReversed().map(routeOf)).toEqual(ids.toReversed());
+  expect(configOf('--origin 2 --origin 1 --pass-host').routes[0].id).toBe('site-1');
+});
+
+describe('a state directory of release 0.3.0', () => {
+  // The markers and route ids are those that this release wrote for the commands.
+  it.each([
+    [
+      '--origin 3002 --origin [::1]:3001 --ttl 60',
+      'bab6ec711f84da1425e0cd74d8e5a17d96af54b9134db9da6421bc21837d7d75',
+      'site-14dc5b58',
+    ],
+    [
+      '--origin a.example',
+      '51e76320966672c596b45d7ebb2563f7f5e9e01f8c0bf5583fbdb69b5bd96a2b',
+      'site-5772e4e5',
+    ],
+    [
+      '--origin https://10.0.0.1 --host-header www.example:8443',
+      'daf65dea0043967171860b4175d16fcfbc361e298eacb0d4c4e358acf20e46a8',
+      'site-7818f405',
+    ],
+  ])('keeps the configuration of %s', (line, digest, id) => {
+    expect(configOf(line).routes[0].id).toBe('site-1');
+    writeFileSync(join(state, 'config-given'), `origins ${digest}\n`);
+    const { pools, routes } = configOf(line);
+    expect([pools.web.passHost, routes[0].id]).toEqual([undefined, id]);
+    expect(configOf(`${line} --origin 1`).routes[0].id).toBe('site-2');
+  });
 });
 
 it.each([

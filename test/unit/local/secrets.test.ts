@@ -1,6 +1,9 @@
 // Which variables a self-hosted Worker gets as secrets.
-import { expect, it } from 'vitest';
-import { parseDevVars, secretsOf } from '../../../local/start/secrets.ts';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { parseDevVars, readDevVars, secretsOf } from '../../../local/start/secrets.ts';
 
 const ENVIRONMENT = {
   ORIGIN_KEY: 'a',
@@ -48,4 +51,19 @@ it('reads the dotenv format', () => {
     LINES: 'a\r\nINNER=b',
     OPEN: '"a\ufffd',
   });
+});
+
+it.each([
+  ['UTF-8 with a byte-order mark', Buffer.from('\ufeffA=é'), { A: 'é' }, 0],
+  ['UTF-16LE', Buffer.from('\ufeffA=é\r\n', 'utf16le'), { A: 'é' }, 0],
+  ['UTF-16BE', Buffer.from('\ufeffA=é', 'utf16le').swap16(), { A: 'é' }, 0],
+  ['Latin-1', Buffer.from('# é\nA=b', 'latin1'), { A: 'b' }, 0],
+  ['UTF-16 without a mark', Buffer.from('A=b', 'utf16le'), {}, 1],
+])('a .dev.vars in %s is read, or named as unreadable', (_, bytes, variables, noticeCount) => {
+  const folder = mkdtempSync(join(tmpdir(), 'roundel-dev-vars-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, '.dev.vars'), bytes);
+  const notices: string[] = [];
+  expect(readDevVars(folder, (line) => notices.push(line))).toEqual(variables);
+  expect(notices).toEqual(Array(noticeCount).fill(expect.stringContaining('UTF-16')));
 });

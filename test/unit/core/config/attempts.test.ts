@@ -19,6 +19,8 @@ it('refuses to pass the client’s Host to a backend that accepts only its own n
   const errors = (url: string) => Object.keys(errorsOf({ passHost: true, backends: [{ id: 'a', url }] }));
   expect(errors('https://shop.workers.dev/x')).toEqual(['pools.web.backends[0].url']);
   expect(errors('https://shop.example.com')).toEqual([]);
+  const withOwnHost = { id: 'a', url: 'https://shop.workers.dev', hostHeader: 'shop.workers.dev' };
+  expect(errorsOf({ passHost: true, backends: [withOwnHost] })).toEqual({});
   expect(errorsOf({ backends: [{ id: 'a', url: 'https://shop.workers.dev' }] })).toEqual({});
 });
 
