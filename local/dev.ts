@@ -7,7 +7,13 @@ import { repository } from './support/repository.ts';
 
 const given = process.argv.slice(2);
 const args = ['dev', ...given];
-const defaults = { '--ip': '127.0.0.1', '--port': '8787', '--persist-to': DEV_STATE };
+const defaults = {
+  '--ip': '127.0.0.1',
+  '--port': '8787',
+  '--persist-to': DEV_STATE,
+  // Otherwise responses are cached under the host of the first route, where a purge of a local URL misses them.
+  '--infer-origin-from-routes': 'false',
+};
 for (const [flag, value] of Object.entries(defaults)) {
   // wrangler refuses a flag that comes twice.
   if (!given.some((arg) => arg === flag || arg.startsWith(`${flag}=`))) args.push(flag, value);

@@ -59,7 +59,8 @@ const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
 
 const SCRIPTS = {
   start: 'roundel start',
-  dev: 'wrangler dev',
+  // Otherwise responses are cached under the host of the first route, where a purge of a local URL misses them.
+  dev: 'wrangler dev --no-infer-origin-from-routes',
   test: 'vitest run',
   types: 'tsc',
   deploy: 'wrangler deploy',
