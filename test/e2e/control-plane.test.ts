@@ -207,6 +207,26 @@ describe('the paths of the admin API', () => {
     },
   );
 
+  it.each([
+    ['POST', '/v1/pools/web/backends', 404, null, 'PUT /_roundel/v1/pools/web/backends/ID'],
+    ['POST', '/v1/pools/web/backends/', 404, null, 'PUT /_roundel/v1/pools/web/backends/ID'],
+    ['DELETE', '/v1/pools/web/backends', 404, null, 'DELETE /_roundel/v1/pools/web/backends/ID'],
+    ['POST', '/v1/pools', 405, 'GET, HEAD', 'PUT /_roundel/v1/pools/ID'],
+    ['POST', '/v1/backups/held', 405, 'GET, HEAD', 'PUT /_roundel/v1/backups/held/ID'],
+    ['PUT', '/v1/kv/sessions', 405, 'GET, HEAD, POST', 'PUT /_roundel/v1/kv/sessions/ID'],
+    ['POST', '/v1/pools/web/backends/a', 405, 'GET, HEAD, PUT, PATCH, DELETE', 'PUT'],
+    ['GET', '/v1/pools/web/backends/a/drain', 405, 'POST', 'POST'],
+    ['POST', '/v1/routes', 404, null, 'GET /_roundel/v1/config'],
+    ['PATCH', '/v1/config/routes/all', 404, null, 'GET /_roundel/v1/config'],
+    ['POST', '/v1/pools//backends', 404, null, '/_roundel/openapi.json'],
+    ['POST', '/openapi-json', 404, null, '/_roundel/openapi.json'],
+  ])('name the right request for %s %s', async (method, path, status, allow, named) => {
+    const response = await call<ProblemDocument>(path, { method });
+    expect([response.status, response.headers.get('allow')]).toEqual([status, allow]);
+    expect(response.body.detail).toContain(named);
+    expect((await fetch(`${product.url}/_roundel${path}`, { method })).status).toBe(401);
+  });
+
   it('support HEAD wherever they support GET, without a body', async () => {
     for (const path of ['/v1/config', '/v1/pools', '/v1/health', '/v1/events', '/openapi.json']) {
       const response = await call<string>(path, { method: 'HEAD' });

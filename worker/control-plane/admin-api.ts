@@ -3,6 +3,7 @@
 import { Hono } from 'hono';
 import { type Role, roleFor } from '../api/auth.ts';
 import { rolesOfCaller } from '../api/browser-session.ts';
+import { noOperation } from '../api/no-operation.ts';
 import type { BodyDefinition, Operation } from '../api/operation.ts';
 import { pathValues } from '../api/path-values.ts';
 import { Problem, problemResponse, statusOf } from '../api/problem.ts';
@@ -64,8 +65,6 @@ function isKvPath(rawPath: string): boolean {
   return slash > KV_PREFIX.length && slash < rawPath.length - 1 && rawPath.indexOf('/', slash + 1) < 0;
 }
 
-const isKeyWithSlash = (rawPath: string): boolean => /^\/v1\/kv\/[^/]+\/[^/]*\/./.test(rawPath);
-
 function createRouter(operations: readonly Operation[]): Hono<{ Bindings: ControlBindings }> {
   const api = new Hono<{ Bindings: ControlBindings }>({
     getPath: (_request, options) => options?.env?.rawPath ?? '',
@@ -76,31 +75,11 @@ function createRouter(operations: readonly Operation[]): Hono<{ Bindings: Contro
       perform(operation, context.req.raw, context.env, context.executionCtx as ExecutionContext),
     );
   }
-  for (const [path, methods] of methodsByPath(operations)) {
-    api.all(honoPath(path), async (context) => {
-      await rolesOfCaller(context.req.raw, context.env.edge);
-      const allow = methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])).join(', ');
-      throw new Problem(
-        'method-not-allowed',
-        `Method ${context.req.method} is not allowed: this resource supports ${allow}`,
-        {
-          headers: { allow },
-        },
-      );
-    });
-  }
-  api.notFound(async (context) => {
-    try {
-      await rolesOfCaller(context.req.raw, context.env.edge);
-      const { prefix, rawPath } = context.env;
-      const hint = isKeyWithSlash(rawPath)
-        ? 'write a "/" within a key as %2F'
-        : `${prefix}/openapi.json lists the endpoints`;
-      throw new Problem('not-found', `No endpoint at ${prefix}${rawPath}: ${hint}`);
-    } catch (error) {
-      return failure(error, context.env.requestId);
-    }
-  });
+  api.notFound(({ req, env }) =>
+    rolesOfCaller(req.raw, env.edge)
+      .then(() => problemResponse(noOperation(operations, req.method, env), env.requestId))
+      .catch((error) => failure(error, env.requestId)),
+  );
   api.onError((error, context) => failure(error, context.env.requestId));
   return api;
 }
@@ -202,28 +181,4 @@ function failure(error: unknown, requestId: string): Response {
 /** "/v1/pools/{pool}" becomes "/v1/pools/:pool". */
 function honoPath(path: string): string {
   return path.replace(/\{(\w+)\}/g, ':$1');
-}
-
-function methodsByPath(operations: readonly Operation[]): Map<string, string[]> {
-  const methods = new Map<string, string[]>();
-  // Paths with fewer placeholders come first, since the first match wins.
-  const paths = [...new Set(operations.map(({ path }) => path))].sort(
-    (a, b) => a.split('{').length - b.split('{').length,
-  );
-  for (const path of paths) {
-    const matchingOperations = operations.filter((operation) => matches(operation.path, path));
-    methods.set(path, [...new Set(matchingOperations.map(({ method }) => method))]);
-  }
-  return methods;
-}
-
-/** Whether the first path template matches the second path, as "/kv/{key}" matches "/kv/aggregate". */
-function matches(general: string, path: string): boolean {
-  const [templateSegments, segments] = [general.split('/'), path.split('/')];
-  return (
-    templateSegments.length === segments.length &&
-    templateSegments.every(
-      (templateSegment, i) => templateSegment === segments[i] || templateSegment.startsWith('{'),
-    )
-  );
 }
