@@ -1,4 +1,4 @@
-// Responds to the liveness check of the self-hosted supervisor (local/supervision/heartbeat.ts). It calls no Durable
+// Responds to the liveness check of the self-hosted supervisor (local/supervision/heartbeat.ts). It waits for no Durable
 // Object, so it shows only that this process runs. The request stays open, and a byte in its body starts the drain
 // (graceful shutdown).
 
@@ -35,5 +35,6 @@ export function handleHeartbeat(request: Request, edge: Edge, executionCtx: Exec
   };
   // Fails only if the supervisor is gone.
   executionCtx.waitUntil(listen().catch(() => {}));
+  executionCtx.waitUntil(edge.telemetry.reportInFlight());
   return new Response(readable);
 }

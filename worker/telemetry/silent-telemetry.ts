@@ -20,6 +20,7 @@ const SILENT: Record<keyof TelemetryRecorder, unknown> = {
   shardWork: nothing,
   scheduleFlush: nothing,
   flush: async () => {},
+  reportInFlight: async () => {},
   canKeepExplanation: () => false,
   explanation: nothing,
 };

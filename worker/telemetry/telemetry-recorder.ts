@@ -278,6 +278,12 @@ export class TelemetryRecorder {
     return this.#flush(() => false, true);
   }
 
+  /** Call it every second. Otherwise only a request that ends causes a report, and a long one would stay unseen. */
+  async reportInFlight(): Promise<void> {
+    const isSilent = this.#deps.now() - this.#flushedAt >= EVERY_MS;
+    if (isSilent && this.#isInFlightReportDue(this.#deps.inFlight?.() ?? [])) await this.flush();
+  }
+
   /** False if an explanation would be dropped: between two batches 200 by token are kept, and 10 samples. */
   canKeepExplanation(source: KeptExplanation['source']): boolean {
     const kept = this.#explanations.filter((explanation) => explanation.source === source);

@@ -4,6 +4,7 @@ import type { RequestLine } from '../../../core/api/diagnostics.ts';
 import type { NewEvent } from '../../../core/events/event.ts';
 import type {
   AppendReply,
+  InFlight,
   KeptExplanation,
   TelemetryBatch,
   TelemetryRpc,
@@ -15,7 +16,7 @@ const NOW_MS = 1_800_000_000_000;
 const event = (subject: string): NewEvent => ({ at: NOW_MS, type: 'purged', subject, detail: {} });
 
 /** A Telemetry object that records what arrives and fails on demand, and a clock that the test advances. */
-function recorderBench(hasManyIsolates = false) {
+function recorderBench(hasManyIsolates = false, inFlight: () => InFlight = () => []) {
   const arrived: TelemetryBatch[] = [];
   const waits: { readonly until: number; readonly resolve: () => void }[] = [];
   let nowMs = NOW_MS;
@@ -40,6 +41,7 @@ function recorderBench(hasManyIsolates = false) {
     now: () => nowMs,
     random: { next: () => 0.5 },
     hasManyIsolates: () => hasManyIsolates,
+    inFlight,
     wait,
   });
   let leaders = 0;
@@ -523,4 +525,18 @@ it.each([
     if (arrived.length > seconds.length) seconds.push(second + 1);
   }
   expect(seconds).toEqual(expected);
+});
+
+it('reports a long request every ten seconds, then its end, and nothing while idle', async () => {
+  let open: InFlight = [];
+  const { recorder, arrived, pass } = recorderBench(false, () => open);
+  const reportsIn = async (seconds: number) => {
+    for (let i = 0; i < seconds; i++) await recorder.reportInFlight().then(() => pass(1_000));
+    return arrived.splice(0).map(({ inFlight }) => inFlight);
+  };
+  expect(await reportsIn(30)).toEqual([]);
+  open = [['web', 'a', 1]];
+  expect(await reportsIn(25)).toEqual([open, open, open]);
+  open = [];
+  expect(await reportsIn(30)).toEqual([[]]);
 });
