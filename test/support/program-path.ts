@@ -17,6 +17,7 @@ const PROGRAMS = {
   dnsmasq: { variable: 'ROUNDEL_TEST_DNSMASQ', aliases: [] },
   ffmpeg: { variable: 'ROUNDEL_TEST_FFMPEG', aliases: [] },
   haproxy: { variable: 'ROUNDEL_TEST_HAPROXY', aliases: [] },
+  jq: { variable: 'ROUNDEL_TEST_JQ', aliases: [] },
   nginx: { variable: 'ROUNDEL_TEST_NGINX', aliases: [] },
   'oauth2-proxy': { variable: 'ROUNDEL_TEST_OAUTH2_PROXY', aliases: [] },
   promtool: { variable: 'ROUNDEL_TEST_PROMTOOL', aliases: [] },
