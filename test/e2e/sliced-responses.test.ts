@@ -65,6 +65,14 @@ describe('a large file', () => {
     expect(cache).toEqual({ decision: 'hit', reason: expect.stringContaining(`${LARGE} bytes in slices`) });
   });
 
+  it("is cut from a response whose Content-Range numbers items, which frees its backend's only slot", async () => {
+    const file = origin.add(SMALL);
+    file.deviate = ({ range }) => (range ? undefined : { headers: { 'content-range': 'items 0-9/10' } });
+    const { status, body } = await get(file, {}, { host: 'limited.test' });
+    expect([status, body.equals(file.bytes), asked(file)]).toEqual([200, true, ['undefined 200']]);
+    await read(origin.add(SMALL), undefined, { host: 'limited.test' });
+  });
+
   it('costs a crowd of range requests at two edges one head, and each edge at most one fetch', async () => {
     const file = origin.add(SLICE);
     await Promise.all([...Array(12).keys()].map((n) => read(file, [9, 99], { edge: n % 2 })));

@@ -50,7 +50,8 @@ export function gapIn(slice: ByteRange, own: ByteRange): ByteRange | null {
 
 /** The bytes that a response has of a file with this length; null if its headers do not show that. O(fields). */
 export function rangeOfFile({ status, fields }: ReceivedResponse, bytes: number): ByteRange | null {
-  if (status === 206 || fieldValue(fields, 'content-range') !== undefined) {
+  // In another unit, such as the items of an API's page, Content-Range says nothing about the bytes of a 200.
+  if (status === 206 || /^bytes\b/i.test(fieldValue(fields, 'content-range') ?? '')) {
     const part = partOf(fields);
     return part?.completeBytes === bytes ? part : null;
   }

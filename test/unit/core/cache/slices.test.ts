@@ -131,6 +131,11 @@ describe('the response to a request for a slice', () => {
     ['with the range and status 200', exchange(200), 'shared'],
     ['with the whole file', exchange(200, { 'content-range': undefined, 'content-length': '100' }), 'shared'],
     [
+      'with the whole file as a page of items',
+      exchange(200, { 'content-range': 'items 0-9/10', 'content-length': '100' }),
+      'shared',
+    ],
+    [
       'with a 200 of another length',
       exchange(200, { 'content-range': undefined, 'content-length': '10' }),
       'changed',
