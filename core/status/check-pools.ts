@@ -237,7 +237,7 @@ function remainingFaultsProblem(name: string, faults: readonly BackendFault[], c
     subject: name,
     since: null,
     what:
-      `${counted(more.length, 'more backend')} of pool ${plain(name)} are ` +
+      `${counted(more.length, 'more backend')} of pool ${plain(name)} ${more.length === 1 ? 'is' : 'are'} ` +
       `failing: ${listed(more.map(({ backend }) => backend.id))}`,
     todo: `List all backends: ${commands.get('health')}`,
     event: null,

@@ -229,6 +229,18 @@ describe('a newcomer reads what is wrong and what to do when', () => {
     expect(whatOf({ fallbackPool: 'spare' })).toBe(`${none}: its requests fail over to pool spare`);
   });
 
+  it.each([
+    [11, '1 more backend of pool web is failing: b10'],
+    [12, '2 more backends of pool web are failing: b10 and b11'],
+  ])('%i backends are down, of which ten get a problem of their own', (length, what) => {
+    const many = Array.from({ length }, (_, i) => ({ id: `b${i}`, url: `http://10.0.0.${i + 1}:8080` }));
+    const web = { ...document.pools?.web, backends: many };
+    const seen = Object.fromEntries(many.map(({ id }) => [id, down]));
+    const { problems } = status({ pools: poolsOf({ ...document, pools: { web } }, seen) });
+    expect(problems.filter(({ subject }) => subject.startsWith('web/'))).toHaveLength(10);
+    expect(problems).toContainEqual(expect.objectContaining({ severity: 'error', what }));
+  });
+
   it('backends without `health` are down, long after their last request', () => {
     const unchecked = { ...document, pools: { web: { backends } } };
     const dead = { ...down, since: null, reason: '5 consecutive requests got no response' };
