@@ -21,15 +21,3 @@ export async function startOrigin(spec: OriginSpec = {}): Promise<RunningOrigin>
   const server = await serveOrigin(origin, spec);
   return { ...origin, ...server, script: (...added) => origin.scripts.add(...added) };
 }
-
-const NAMES = 'abcdefghijklmnopqrstuvwxyz';
-
-/**
- * `startOrigins(4)` starts origins "a" to "d" on free ports. A list of specs gives each origin a name and scripts.
- */
-export function startOrigins(count: number | readonly OriginSpec[]): Promise<RunningOrigin[]> {
-  const specs = typeof count === 'number' ? Array.from({ length: count }, (): OriginSpec => ({})) : count;
-  return Promise.all(
-    specs.map((spec, i) => startOrigin({ name: NAMES[i] ?? `origin-${i}`, seed: i + 1, ...spec })),
-  );
-}

@@ -15,10 +15,8 @@ export const isDraining = (): boolean => hasBegun;
 /** Calls `listener` once when the drain begins, or soon if it has begun. Returns a function that unsubscribes. */
 export function onDrain(listener: () => void): () => void {
   // A promise, because its continuation runs in the subscriber's request, which alone may touch its sockets.
-  let wake = () => {};
-  void new Promise<void>((resolve) => {
-    wake = resolve;
-  }).then(listener);
+  const { promise, resolve: wake } = Promise.withResolvers<void>();
+  void promise.then(listener);
   if (hasBegun) wake();
   else waiting.add(wake);
   return () => void waiting.delete(wake);

@@ -4,23 +4,16 @@
 // radix sort needs three passes over memory instead of one.)
 // biome-ignore-all lint/style/noNonNullAssertion: the indexes into the tables are in range by construction
 
-export interface BucketIndex {
-  /** The bucket of a position is given by its top `bits` bits, 1–31. */
-  readonly bits: number;
-  /** The first element of each bucket, then the number of elements. */
-  readonly starts: Uint32Array;
-}
-
 /**
- * Indexes positions, which may be in any order, by their top `bits` bits after the `commonBits` that are equal in all:
- * where each bucket will start after sorting. O(n).
+ * Indexes positions, which may be in any order, by their top `bits` bits (1–31) after the `commonBits` that are equal in
+ * all. Returns where each bucket will start after sorting, then the number of elements. O(n).
  */
-export function bucketIndex(positions: Uint32Array, bits: number, commonBits = 0): BucketIndex {
+export function bucketStarts(positions: Uint32Array, bits: number, commonBits = 0): Uint32Array {
   const starts = new Uint32Array(2 ** bits + 1);
   const shift = 32 - bits;
   for (let i = 0; i < positions.length; i++) starts[((positions[i]! << commonBits) >>> shift) + 1]!++;
   for (let i = 1; i < starts.length; i++) starts[i]! += starts[i - 1]!;
-  return { bits, starts };
+  return starts;
 }
 
 /** Number of bits for which a bucket gets about `perBucket` of `count` elements. */
@@ -41,7 +34,8 @@ export function bucketSort(
   commonBits = 0,
 ): { positions: Uint32Array; payload: Uint16Array } {
   const count = positions.length;
-  const { bits, starts: next } = bucketIndex(positions, bucketBits(count, PER_BUCKET), commonBits);
+  const bits = bucketBits(count, PER_BUCKET);
+  const next = bucketStarts(positions, bits, commonBits);
   const shift = 32 - bits;
   const sorted = new Uint32Array(count);
   const carried = new Uint16Array(count);

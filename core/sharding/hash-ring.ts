@@ -37,7 +37,6 @@ export interface RingOptions {
 }
 
 export interface HashRing {
-  readonly pointCount: number;
   /** Memory used by the tables. */
   readonly bytes: number;
   /** The exact share of all hashes that each node owns, by index. O(points) when first read. */
@@ -83,7 +82,6 @@ export function buildHashRing(nodes: readonly RingNode[], options: RingOptions):
   let shares: number[] | null = count === 0 ? [] : null;
 
   return {
-    pointCount: positions.length,
     bytes: points.bytes,
     get shares() {
       shares ??= sharesOf(points, nodeOfRank);

@@ -3,14 +3,14 @@
 export function closestName(given: string, known: readonly string[]): string | undefined {
   return (
     known.find((real) => isSameName(given, real)) ??
-    known.find((real) => isNearMiss(normalize(given), normalize(real)))
+    known.find((real) => isNearMiss(lettersOf(given), lettersOf(real)))
   );
 }
 
 /** Compares names, ignoring case and punctuation. */
-export const isSameName = (a: string, b: string): boolean => normalize(a) === normalize(b);
+export const isSameName = (a: string, b: string): boolean => lettersOf(a) === lettersOf(b);
 
-const normalize = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, '');
+export const lettersOf = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, '');
 
 /** An abbreviation, or one letter added, dropped, replaced or swapped with the next. */
 function isNearMiss(given: string, real: string): boolean {

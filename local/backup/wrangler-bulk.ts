@@ -1,8 +1,10 @@
 // Converts the items of wrangler's bulk files to key-value writes: the array that `wrangler kv bulk put` reads, and the
 // object that `wrangler kv bulk get` prints, whose members are a value, null, or (with --local) `{ "value": … }`.
+
 import { Buffer } from 'node:buffer';
 import type { ExportedWrite } from '../../core/backup/export-lines.ts';
 import { importProblem } from '../../core/backup/import-rules.ts';
+import { isJsonObject } from '../../core/config/values/json.ts';
 import { BYTES, TEXT, TTL_MAX_SECONDS } from '../../core/entry-rules.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { UnreadableFile } from '../support/named-file.ts';
@@ -43,8 +45,8 @@ export async function* bulkEntries(
 }
 
 function entryOf({ position, name, value }: JsonItem, namespace: string, nowMs: number): BulkEntry {
-  const fields = name === null ? value : { ...(isObject(value) ? value : { value }), key: name };
-  if (!isObject(fields))
+  const fields = name === null ? value : { ...(isJsonObject(value) ? value : { value }), key: name };
+  if (!isJsonObject(fields))
     return { type: 'bad', problem: `entry ${position}: must be an object with "key" and "value"` };
   if (name !== null && fields.value === null) return { type: 'absent' };
   const write = writeOf(fields, namespace, nowMs);
@@ -103,9 +105,6 @@ function fromBase64(text: string): Buffer | null {
   const digits = text.replace(/\s+/g, '').replace(/={1,2}$/, '');
   return /[^\w+/-]/.test(digits) || digits.length % 4 === 1 ? null : Buffer.from(digits, 'base64');
 }
-
-const isObject = (value: unknown): value is Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const isSeconds = (value: unknown, min: number, max: number): value is number =>
   typeof value === 'number' && value >= min && value <= max;

@@ -2,7 +2,6 @@
 // counts all of it on a simulated clock, so that no machine changes the result.
 // @module-tag slow
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { LIMITS } from '../../tools/cost/limits.ts';
 import {
   type EventCost,
   type EventName,
@@ -10,6 +9,7 @@ import {
   measureEvents,
 } from '../../tools/cost/measure/events.ts';
 import { startTestbed, type Testbed } from '../../tools/cost/measure/testbed.ts';
+import { LIMITS } from '../support/cost-limits.ts';
 
 describe('the cost of a single event', () => {
   let stand: Testbed;
@@ -20,10 +20,13 @@ describe('the cost of a single event', () => {
   });
   afterAll(() => stand?.stop());
 
-  it.each(Object.entries(LIMITS))('stays within its limit in tools/cost/limits.ts: %s', (name, limit) => {
-    const { calls, rowsWritten, wakingSeconds } = taken[name as EventName];
-    expect(calls, 'calls').toBeLessThanOrEqual(limit.calls);
-    expect(rowsWritten, 'rows written').toBeLessThanOrEqual(limit.rowsWritten);
-    expect(wakingSeconds, 'seconds awake').toBeLessThanOrEqual(limit.wakingSeconds);
-  });
+  it.each(Object.entries(LIMITS))(
+    'stays within its limit in test/support/cost-limits.ts: %s',
+    (name, limit) => {
+      const { calls, rowsWritten, wakingSeconds } = taken[name as EventName];
+      expect(calls, 'calls').toBeLessThanOrEqual(limit.calls);
+      expect(rowsWritten, 'rows written').toBeLessThanOrEqual(limit.rowsWritten);
+      expect(wakingSeconds, 'seconds awake').toBeLessThanOrEqual(limit.wakingSeconds);
+    },
+  );
 });

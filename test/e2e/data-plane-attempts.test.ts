@@ -4,20 +4,19 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { failFast, slow } from '../../origin-mock/recipes.ts';
+import type { ScriptInput } from '../../origin-mock/script.ts';
+import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
+import { startLoop } from '../../tools/bench/load/open-loop.ts';
 import {
   comeBackLater,
-  failFast,
   flapping,
   resetBeforeHead,
   resetMidBody,
   silent,
   silentAfterHead,
-  slow,
   trickle,
-} from '../../origin-mock/recipes.ts';
-import type { ScriptInput } from '../../origin-mock/script.ts';
-import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
-import { startLoop } from '../../tools/bench/load/open-loop.ts';
+} from '../support/origin-faults.ts';
 import { type Product, startProduct } from '../support/product.ts';
 import { openRaw, type RawConnection } from '../support/raw-http.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';

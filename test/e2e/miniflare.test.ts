@@ -2,8 +2,9 @@
 // responses, over real sockets to scripted origins.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
+import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type OnMiniflare, onMiniflare } from '../support/on-miniflare.ts';
+import { startOrigins } from '../support/start-origins.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 describe('the product on miniflare', () => {

@@ -8,9 +8,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
 import { patternBytes } from '../../origin-mock/reply.ts';
 import type { ScriptInput } from '../../origin-mock/script.ts';
-import { type RunningOrigin, startOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
+import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { onMiniflare } from '../support/on-miniflare.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
+import { startOrigins } from '../support/start-origins.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const sha256 = (bytes: Uint8Array | string) => createHash('sha256').update(bytes).digest('hex');

@@ -2,10 +2,10 @@
 
 import { type Entry, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { RedisError } from '../../core/redis/commands/reply.ts';
-import { runToCompletion } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, runOne } from '../../core/redis/run.ts';
 import { binaryOf, readReply, type WireReply } from './redis-server.ts';
+import { runToCompletion } from './run-to-completion.ts';
 
 export class CommandsInMemory {
   readonly #protocol: 2 | 3;

@@ -10,12 +10,13 @@ import { type MeasuredDisk, serveDiskSpace } from '../../local/supervision/disk-
 import { callEdge } from '../../local/workerd/call-edge.ts';
 import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
 import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';
-import { type OriginSpec, type RunningOrigin, startOrigins } from '../../origin-mock/start-origin.ts';
+import type { OriginSpec, RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { ApiClient } from '../../worker/api/client.ts';
 import { bundleOf, CLOUDFLARE_ENTRY } from './bundles.ts';
 import { type Network, type NetworkOptions, startNetwork } from './network/network.ts';
 import { CLIENT_FIELD } from './network/side-fields.ts';
 import { startStalls } from './stalls.ts';
+import { startOrigins } from './start-origins.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** "plain": workerd uses this machine's network. "cloudflare": it runs behind the emulator of Cloudflare's network. */

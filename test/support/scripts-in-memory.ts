@@ -5,11 +5,12 @@ import { EVAL_LISTED, patternToList, provideScripting } from '../../core/redis/c
 import { type Entry, KeysNotLoaded, Keyspace } from '../../core/redis/commands/keyspace.ts';
 import { matching } from '../../core/redis/commands/pattern.ts';
 import { RedisError, type Reply } from '../../core/redis/commands/reply.ts';
-import { runToCompletion, WorkMeter } from '../../core/redis/commands/work.ts';
+import { WorkMeter } from '../../core/redis/commands/work.ts';
 import { encodeReply } from '../../core/redis/resp.ts';
 import { keysOf, type Request, runOne } from '../../core/redis/run.ts';
 import { evaluate } from '../../core/redis/scripting/evaluate.ts';
 import { readReply, type WireReply } from './redis-server.ts';
+import { runToCompletion } from './run-to-completion.ts';
 
 provideScripting(evaluate);
 

@@ -1,7 +1,7 @@
 // An encrypted store in Cloudflare's per-data-center cache, through which isolates share their configuration
-// (shared-snapshots.ts) and the renewals of their copies. Other Workers of the zone can open that cache too, so entries have secret names and are
-// encrypted and authenticated (AES-GCM). The key is derived from a secret and the deployment's id, which an isolate has
-// even before it has reached any Durable Object.
+// (shared-snapshots.ts) and the renewals of their copies. Other Workers of the zone can open that cache too, so entries
+// have secret names and are encrypted and authenticated (AES-GCM). The key is derived from a secret and the
+// deployment's id, which an isolate has even before it has reached any Durable Object.
 import { hexOf } from '../../core/hex.ts';
 import { VERSION } from '../../core/version.ts';
 import { createRawHmac } from '../../runtime/hmac.ts';

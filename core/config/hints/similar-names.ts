@@ -1,4 +1,5 @@
 // Measures how far a name that somebody wrote is from one that exists.
+import { lettersOf } from '../../text/near-miss.ts';
 
 const UNIT_WORD = /^(?:ms|milli|millisecond|s|sec|second|minute|hour|byte|kb|mb|gb)$/;
 
@@ -18,8 +19,6 @@ export function meaningOf(name: string): string[] {
   const meaning = words.filter((word) => !UNIT_WORD.test(word));
   return meaning.length > 0 ? meaning : words;
 }
-
-const lettersOf = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, '');
 
 /**
  * 0: only case and punctuation differ. 1: also number, unit or word order. 2 and 3: one or two typos. 4: one name is

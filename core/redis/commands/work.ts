@@ -11,14 +11,6 @@ export const JOB_STEPS_MAX = 100_000_000;
 /** A computation that yields after each turn of work, so that its caller can let other requests run. */
 export type Resumable<T> = Generator<void, T, void>;
 
-/** Runs all turns without a pause. */
-export function runToCompletion<T>(job: Resumable<T>): T {
-  for (;;) {
-    const next = job.next();
-    if (next.done) return next.value;
-  }
-}
-
 /** Unlike the error of one command, it ends the whole transaction. */
 export class WorkLimitError extends RedisError {
   constructor() {

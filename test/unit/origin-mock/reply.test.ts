@@ -10,6 +10,7 @@ import type { Latency } from '../../../origin-mock/schema.ts';
 import { parseScript, type ScriptInput } from '../../../origin-mock/script.ts';
 import { covers } from '../../../origin-mock/script-list.ts';
 import { seededRandom } from '../../../origin-mock/seeded-random.ts';
+import * as faults from '../../support/origin-faults.ts';
 
 function originWith(...scripts: ScriptInput[]) {
   const origin = createOrigin({ name: 'a' });
@@ -153,38 +154,38 @@ describe('a recipe', () => {
   it.each([
     ['failFast', recipes.failFast(), { status: 503, delayMs: 0, fault: null }],
     ['slow', recipes.slow(400), { status: 200, delayMs: 400, fault: null }],
-    ['resetBeforeHead', recipes.resetBeforeHead(), { fault: 'reset' }],
+    ['resetBeforeHead', faults.resetBeforeHead(), { fault: 'reset' }],
     [
       'resetMidBody',
-      recipes.resetMidBody(100),
+      faults.resetMidBody(100),
       { status: 200, fault: 'reset-mid-body', body: { bytes: 100 } },
     ],
-    ['garbage', recipes.garbage(), { fault: 'garbage' }],
-    ['silent', recipes.silent(), { fault: 'hang' }],
-    ['silentAfterHead', recipes.silentAfterHead(), { fault: 'stall-mid-body', faultAfterBytes: 0 }],
+    ['garbage', { on: '*', fault: 'garbage' }, { fault: 'garbage' }],
+    ['silent', faults.silent(), { fault: 'hang' }],
+    ['silentAfterHead', faults.silentAfterHead(), { fault: 'stall-mid-body', faultAfterBytes: 0 }],
   ] as const)('%s causes the fault that its name says', async (_, script, reply) => {
     expect(await originWith(script)('GET /')).toMatchObject(reply);
   });
 
   it('flapping responds at first, and then resets connections, in turns', async () => {
     const clock = { ms: 0 };
-    const send = originAt(clock, recipes.flapping(300, 200));
-    const faults: unknown[] = [];
+    const send = originAt(clock, faults.flapping(300, 200));
+    const seen: unknown[] = [];
     for (const ms of [0, 299, 300, 499, 500, 799, 800]) {
       clock.ms = ms;
-      faults.push((await send()).fault);
+      seen.push((await send()).fault);
     }
-    expect(faults).toEqual([null, null, 'reset', 'reset', null, null, 'reset']);
+    expect(seen).toEqual([null, null, 'reset', 'reset', null, null, 'reset']);
   });
 
   it('trickle sends one byte at a time', async () => {
-    const { body } = await originWith(recipes.trickle(5, 20))('GET /');
+    const { body } = await originWith(faults.trickle(5, 20))('GET /');
     expect([...body.chunks].map(({ length }) => length)).toEqual([1, 1, 1, 1, 1]);
     expect(body.intervalMs).toBe(20);
   });
 
   it('comeBackLater states when to come back', async () => {
-    const reply = await originWith(recipes.comeBackLater(7))('GET /');
+    const reply = await originWith(faults.comeBackLater(7))('GET /');
     expect([reply.status, fieldValue(reply.fields, 'retry-after')]).toEqual([503, '7']);
   });
 

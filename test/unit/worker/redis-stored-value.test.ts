@@ -1,8 +1,9 @@
 // Members of Redis collections as they are stored, today and by earlier releases.
 import { describe, expect, it } from 'vitest';
 import type { StoredValue } from '../../../core/redis/commands/keyspace.ts';
-import { type Resumable, runToCompletion, WorkMeter } from '../../../core/redis/commands/work.ts';
+import { type Resumable, WorkMeter } from '../../../core/redis/commands/work.ts';
 import { decodeValue, encodeValue } from '../../../worker/kv/redis/stored-value.ts';
+import { runToCompletion } from '../../support/run-to-completion.ts';
 
 const meta = { contentType: 'application/json', redis: 'list' } as const;
 const listIn = (body: Uint8Array) => runToCompletion(decodeValue(new WorkMeter(), { meta, body })).value;

@@ -1,7 +1,7 @@
 // Models of other load balancers' rings: points in proportion to the weight, each owning the arc before it.
 // They use our hash and our sort, so that only the number of points differs. The timings are therefore those of our
 // code.
-import { bucketBits, bucketIndex, bucketSort } from '../../../core/sharding/bucket-sort.ts';
+import { bucketBits, bucketSort, bucketStarts } from '../../../core/sharding/bucket-sort.ts';
 import { hashKey, mix32 } from '../../../core/sharding/key-hash.ts';
 import type { WeightedBackend } from '../load/workload.ts';
 import { arcShares } from './arc-shares.ts';
@@ -20,7 +20,8 @@ function plainRing(backends: readonly WeightedBackend[], points: readonly number
     }
   }
   const { positions, payload: owners } = bucketSort(unsorted, unsortedOwners);
-  const { bits, starts } = bucketIndex(positions, bucketBits(total, 1));
+  const bits = bucketBits(total, 1);
+  const starts = bucketStarts(positions, bits);
   const shift = 32 - bits;
   const locate = (key: string): number => {
     const hash = hashKey(key);

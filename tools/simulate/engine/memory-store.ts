@@ -70,7 +70,7 @@ export class MemoryStore implements ReplicaStore {
   private rowsByKey = new Map<string, Map<string, Row>>();
   private tombstones = new Map<string, Tombstone>();
   private dedupeRows = new Map<string, DedupeRow>();
-  private chunks = new Map<string, StoredChunk>();
+  chunks = new Map<string, StoredChunk>();
   private invalidations = new Map<string, Invalidation>();
   private recordsByKind = new Map<string, Map<string, object>>();
 
@@ -356,10 +356,6 @@ export class MemoryStore implements ReplicaStore {
         isInDedupeWindow(row, applied.applied, applied.appliedT),
       ),
     };
-  }
-
-  chunkCount(): number {
-    return this.chunks.size;
   }
 
   /** The chunks that no row and no log entry names. */

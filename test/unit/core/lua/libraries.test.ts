@@ -9,7 +9,7 @@ import { CMSGPACK } from '../../../../core/lua/library/cmsgpack.ts';
 import { STRING } from '../../../../core/lua/library/string.ts';
 import { finish } from '../../../../core/lua/pausing.ts';
 import { Table, type Value } from '../../../../core/lua/values.ts';
-import { runToCompletion } from '../../../../core/redis/commands/work.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 function call(library: Library, name: string, ...args: Value[]): readonly Value[] {
   resetBudget();

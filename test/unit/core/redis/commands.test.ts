@@ -4,9 +4,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { matching } from '../../../../core/redis/commands/pattern.ts';
-import { runToCompletion, WorkMeter } from '../../../../core/redis/commands/work.ts';
+import { WorkMeter } from '../../../../core/redis/commands/work.ts';
 import { encodeReply, ProtocolError, RespReader } from '../../../../core/redis/resp.ts';
 import { keysOf, runAsTransaction, runOne } from '../../../../core/redis/run.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 const NOW = 1_000_000;
 const space = (entries: Record<string, Entry> = {}) =>

@@ -3,11 +3,11 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { BatchInputs, newJobInputs, RedisClock } from '../../../../core/redis/job-inputs.ts';
 import { runInOrder } from '../../../../core/redis/jobs.ts';
 import type { Request } from '../../../../core/redis/run.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 provideScripting(evaluate);
 

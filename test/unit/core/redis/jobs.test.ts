@@ -4,11 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { KeysNotLoaded, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { databaseOf, databasesOf, policyOf } from '../../../../core/redis/databases.ts';
 import { needsOf, type RedisJob, runInOrder } from '../../../../core/redis/jobs.ts';
 import { longCursorOf, nameInLongCursor, ShortCursors } from '../../../../core/redis/scan-cursors.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 const requestsOf = (text: string) => text.split('; ').map((line) => line.split(' '));
 const job = (text: string): RedisJob => ({ requests: requestsOf(text), isTransaction: text.includes(';') });

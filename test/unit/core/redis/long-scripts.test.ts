@@ -12,13 +12,14 @@ import { seededRandom } from '../../../../core/random.ts';
 import { provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { type Entry, Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { ScanPages } from '../../../../core/redis/commands/scan-pages.ts';
-import { runToCompletion, TURN_STEPS } from '../../../../core/redis/commands/work.ts';
+import { TURN_STEPS } from '../../../../core/redis/commands/work.ts';
 import { runAsTransaction, runOne } from '../../../../core/redis/run.ts';
 import { replyOfValue } from '../../../../core/redis/scripting/conversions.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 import { redisLibrary } from '../../../../core/redis/scripting/redis-library.ts';
 import { ScriptCommands } from '../../../../core/redis/scripting/script-commands.ts';
 import { RandomLua, SCRIPT_KEYS } from '../../../support/random-lua.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 import { dataFor, digestOf, SCRIPTS_NEAR_LIMIT } from '../../../support/scripts-near-limit.ts';
 
 provideScripting(evaluate);

@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
 import { plainReply } from '../../../../core/redis/commands/reply.ts';
-import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { runAsTransaction } from '../../../../core/redis/run.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 const [MIN, MAX] = [-(2n ** 63n), 2n ** 63n - 1n];
 const REFUSED = { error: 'ERR value is not an integer or out of range' };

@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../core/redis/commands/keyspace.ts';
-import { runToCompletion } from '../../../../core/redis/commands/work.ts';
 import { runAsTransaction } from '../../../../core/redis/run.ts';
 import { sha1 } from '../../../../core/redis/scripting/sha1.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 import { ScriptsInMemory } from '../../../support/scripts-in-memory.ts';
 
 const error = (pattern: RegExp) => ({ error: expect.stringMatching(pattern) });

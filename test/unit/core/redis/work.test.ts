@@ -3,12 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../core/random.ts';
 import { isValidKey, provideScripting } from '../../../../core/redis/commands/eval.ts';
 import { type Entry, Keyspace, type StoredValue } from '../../../../core/redis/commands/keyspace.ts';
-import { JOB_STEPS_MAX, runToCompletion, TURN_STEPS } from '../../../../core/redis/commands/work.ts';
+import { JOB_STEPS_MAX, TURN_STEPS } from '../../../../core/redis/commands/work.ts';
 import { runInOrder } from '../../../../core/redis/jobs.ts';
 import { keysOf, type Request, runAsTransaction } from '../../../../core/redis/run.ts';
 import { evaluate } from '../../../../core/redis/scripting/evaluate.ts';
 import { randomCommand } from '../../../support/redis-commands.ts';
 import { binaryOf } from '../../../support/redis-server.ts';
+import { runToCompletion } from '../../../support/run-to-completion.ts';
 
 provideScripting(evaluate);
 

@@ -96,12 +96,8 @@ export function startRenewingLease(
 
 function keepAlive({ executionCtx }: RequestContext, heartbeat: () => void): () => void {
   let timer: ReturnType<typeof setTimeout>;
-  let stopRenewing = (): void => {};
-  executionCtx.waitUntil(
-    new Promise<void>((resolve) => {
-      stopRenewing = resolve;
-    }),
-  );
+  const { promise: stopped, resolve: stopRenewing } = Promise.withResolvers<void>();
+  executionCtx.waitUntil(stopped);
   const renewLater = (): void => {
     timer = setTimeout(() => {
       heartbeat();

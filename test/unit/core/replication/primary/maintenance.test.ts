@@ -287,7 +287,7 @@ describe('a large value that is replaced fast', () => {
       group.stage(`v${i}`);
       expect(group.write(large(`v${i}`))).toEqual(['stored']);
       if (i === 0) group.read(kvEntryKey('ns', 'large'));
-      for (const { disk } of group.cluster.replicas) expect(disk.durable.chunkCount()).toBeLessThan(20);
+      for (const { disk } of group.cluster.replicas) expect(disk.durable.chunks.size).toBeLessThan(20);
     }
     const { durable } = group.cluster.replica(0).disk;
     expect(['v0', 'v1', 'v99'].map((hash) => durable.hasChunk(hash))).toEqual([true, false, true]);
@@ -323,7 +323,7 @@ describe('a large value that is replaced fast', () => {
     );
     expect(new Set(group.write(...writes))).toEqual(new Set(['stored']));
     group.pass(9 * MINUTE);
-    expect(group.stored((store) => store.chunkCount())).toBe(1_200);
+    expect(group.stored((store) => store.chunks.size)).toBe(1_200);
     expect(group.entries).toBe(48);
   });
 });

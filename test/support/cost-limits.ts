@@ -1,7 +1,7 @@
 // The cost budget of single events, measured from quiescence to quiescence. A test fails if one is exceeded. If you
 // make an event cheaper, lower its limit. `npm run cost -- --measure` writes the measured costs to
 // docs/benchmarks/cost.json.
-import type { EventCost, EventName } from './measure/events.ts';
+import type { EventCost, EventName } from '../../tools/cost/measure/events.ts';
 
 export const LIMITS: Readonly<Record<EventName, EventCost>> = {
   idleMinute: { calls: 6, rowsWritten: 15, wakingSeconds: 0 },
