@@ -2,11 +2,10 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { documentDigest } from './adopt-config.ts';
+import { PROJECT_FILE } from './config-file.ts';
 import { type InitialConfig, isMarked, readConfigFile } from './initial-config.ts';
 import { type Origins, originsConfig } from './origins-config.ts';
 import type { StartOptions } from './start-options.ts';
-
-const PROJECT_FILE = 'roundel.json';
 
 /** Null if there is none, or with `--origin`. Throws a StartError. */
 export function chooseFile({ origins, config }: StartOptions, folder: string): InitialConfig | null {

@@ -21,15 +21,11 @@ const choose = (pool: object, ...args: string[]) => startChoose(pool, ...args).r
 
 function startChoose(pool: object, ...args: string[]) {
   writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools: { web: pool } }));
-  const command = [
-    join(repository, 'local/cli.ts'),
-    'bench',
-    'choose',
-    '--config',
-    'my.json',
-    '--requests',
-    '1000',
-  ];
+  return start('--config', 'my.json', ...args);
+}
+
+function start(...args: string[]) {
+  const command = [join(repository, 'local/cli.ts'), 'bench', 'choose', '--requests', '1000'];
   const env = { ...process.env, INIT_CWD: folder, TMPDIR: folder };
   const child = spawn(process.execPath, [...command, '--quick', ...args], { env, detached: true });
   const output = { stdout: '', stderr: '' };
@@ -43,11 +39,11 @@ function startChoose(pool: object, ...args: string[]) {
 }
 
 /** Starts a live run that would take an hour, and resolves when its first round begins. */
-async function startLongLiveRun() {
+async function startLongLiveRun(...args: string[]) {
   const load = ['--rate', '10', '--isolates', '1', '--live-seconds', '3600', '--strategy', 'round-robin'];
   // With one backend and no capacity to spare, only the steady state has a latency to measure.
   const pool = { backends: backendsAt('http://app.invalid').slice(0, 1) };
-  const { pid, output, result } = startChoose(pool, ...load, '--concurrency', '1');
+  const { pid, output, result } = startChoose(pool, ...load, '--concurrency', '1', ...args);
   await waitUntil(() => output.stderr.includes('choose: live'));
   const nameOf = (id: number) => execFileSync('ps', ['-o', 'comm=', '-p', `${id}`], { encoding: 'utf8' });
   const workerd = processesOfGroup(pid).find((id) => nameOf(id).includes('workerd'));
@@ -59,7 +55,7 @@ async function startLongLiveRun() {
     status,
     lines: stderr.split('\n').filter((line) => line !== '' && !line.startsWith('choose: ')),
   }));
-  return { workerd, errors };
+  return { pid, workerd, errors, output };
 }
 
 const backendsAt = (url: string) => ['a', 'b', 'c'].map((id) => ({ id, url: `${url}/${id}` }));
@@ -90,16 +86,43 @@ describe('roundel bench choose', () => {
     expect(JSON.parse(stdout).recommendation.strategy).toMatchObject(pool.strategy);
   });
 
-  it('ends a live run with one line when workerd exits', async () => {
-    const { workerd, errors } = await startLongLiveRun();
-    process.kill(workerd, 'SIGKILL');
-    expect(await errors).toEqual({ status: 1, lines: [expect.stringMatching(/^error: .*workerd.*SIGKILL/)] });
+  it("takes the folder's roundel.json, or an example if that has no pool", async () => {
+    const poolOf = async () => JSON.parse((await start('--strategy', 'random', '--json').result).stdout).pool;
+    const write = (pools: object) => writeFileSync(join(folder, 'roundel.json'), JSON.stringify({ pools }));
+    expect(await poolOf()).toBe('example');
+    write({});
+    expect(await poolOf()).toBe('example');
+    write({ shop: { backends: backendsAt('http://app.invalid') } });
+    expect(await poolOf()).toBe('shop');
   });
 
-  it('gives up a live run when the edge falls behind', async () => {
-    const { workerd, errors } = await startLongLiveRun();
+  it('prints and writes its simulation, and one error, when workerd exits', async () => {
+    const { workerd, errors, output } = await startLongLiveRun('--html', 'failed.html');
+    process.kill(workerd, 'SIGKILL');
+    const { status, lines } = await errors;
+    expect([status, ...lines.slice(2)]).toEqual([1, expect.stringMatching(/^error: .*workerd.*SIGKILL/)]);
+    for (const text of [output.stdout, readFileSync(join(folder, 'failed.html'), 'utf8')])
+      expect(text).toMatch(/\* round-robin +100\.0%.*SIGKILL/s);
+  });
+
+  it('gives up a live run when the edge falls behind, and keeps the simulation in its JSON', async () => {
+    const { workerd, errors, output } = await startLongLiveRun('--json');
     process.kill(workerd, 'SIGSTOP');
     expect(await errors).toEqual({ status: 1, lines: [expect.stringMatching(/^error: .* 10 requests\/s/)] });
+    expect(JSON.parse(output.stdout)).toMatchObject({
+      rows: [{ name: 'round-robin', steady: { p99Ms: expect.any(Number) } }],
+      live: null,
+      error: { code: 'failed', message: expect.stringContaining('10 requests/s') },
+    });
+  });
+
+  it('goes on with a new edge instead of waiting for the backlog of a round that it gave up', async () => {
+    const { pid, workerd, errors, output } = await startLongLiveRun('--strategy', 'random');
+    process.kill(workerd, 'SIGSTOP');
+    await waitUntil(() => output.stderr.split('choose: live').length > 2);
+    expect(() => process.kill(workerd, 0)).toThrow();
+    process.kill(pid, 'SIGTERM');
+    await errors;
   });
 
   it("takes a deployment's latencies, and keeps its token out of the report", async () => {

@@ -88,6 +88,9 @@ async function choose(flags: Flags & ChooseFlags): Promise<void> {
   const summary = `strategies for pool ${report.pool} of ${report.config}`;
   const [table, plots] = [chooseText(report), choosePlots(report)];
   show(flags, [{ name: 'choose', summary, report, table, plots, numbers: [], isTextFirst: true }]);
+  if (!report.error) return;
+  progress(`error: ${visibleLines(report.error.message)}`);
+  process.exitCode = 1;
 }
 
 async function runAll(labs: Labs, flags: Flags): Promise<void> {

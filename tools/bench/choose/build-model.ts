@@ -15,7 +15,7 @@ import type { LogReading } from './logged-traffic.ts';
 import type { MeasuredPool } from './measured-pool.ts';
 import { capacityOf, firstTier, heaviestOf, type Model, type Server } from './model.ts';
 import { WAITING_MAX } from './origins.ts';
-import { ofMeanAndP99, P99_TO_MEAN_MAX, type ServiceTime } from './service-time.ts';
+import { type ObservedTimes, ofMeanAndP99, P99_TO_MEAN_MAX, type ServiceTime } from './service-time.ts';
 import { SESSION_REQUESTS } from './trace.ts';
 
 export type Source = 'given' | 'log' | 'measured' | 'assumed';
@@ -47,9 +47,11 @@ export function buildModel(
   if (!found.backends.some(isInRotation))
     throw new InputError(`Pool ${name} has no active backend with a weight above 0`);
   const pool = { ...found, strategy: { ...found.strategy, key: [...(flags.key ?? found.strategy.key)] } };
+  const logged = flags.serviceMs?.has('') ? null : log?.observed;
+  const observed = logged ?? measured;
   const supply = {
     pool,
-    servers: serversOf(pool, flags, measured),
+    servers: serversOf(pool, flags, observed, (logged && log?.rate) ?? measured?.rate ?? 0),
     troubled: heaviestOf(pool),
     isolates: flags.isolates ?? DEFAULTS.isolates,
     slowdown: flags.slowdown ?? DEFAULTS.slowdown,
@@ -59,17 +61,18 @@ export function buildModel(
     capacityOf(supply, 'dead') || Number.POSITIVE_INFINITY,
   );
   const rate = flags.rate ?? log?.rate ?? measured?.rate ?? DEFAULTS.load * spare;
+  const timesSource = logged ? 'log' : measured ? 'measured' : 'assumed';
   return {
     model: { ...supply, rate, log: log?.traffic ?? null },
     sources: {
       rate: flags.rate ? 'given' : log?.rate ? 'log' : measured ? 'measured' : 'assumed',
-      service: flags.serviceMs ? 'given' : measured ? 'measured' : 'assumed',
-      serviceP99: flags.serviceP99Ms ? 'given' : measured ? 'measured' : 'assumed',
+      service: flags.serviceMs ? 'given' : timesSource,
+      serviceP99: flags.serviceP99Ms ? 'given' : timesSource,
       concurrency: flags.concurrency ? 'given' : 'assumed',
       isolates: flags.isolates ? 'given' : 'assumed',
       keys: log ? 'log' : 'assumed',
     },
-    notes: [...notes, ...(log?.notes ?? []), ...measuredNotes(measured), ...settingsNotes(pool, log)],
+    notes: [...notes, ...(log?.notes ?? []), ...modelNotes(pool, log, observed)],
   };
 }
 
@@ -93,7 +96,12 @@ function withDiscovered(config: Config, name: string, flags: ChooseFlags, measur
   return { pool: joined(discovered), notes: flags.backends ? [] : [note] };
 }
 
-function serversOf({ backends }: Pool, flags: ChooseFlags, measured: MeasuredPool | null): Server[] {
+function serversOf(
+  { backends }: Pool,
+  flags: ChooseFlags,
+  observed: ObservedTimes | null,
+  rate: number,
+): Server[] {
   const ids = backends.map(({ id }) => id);
   for (const given of [flags.serviceMs, flags.serviceP99Ms, flags.concurrency]) {
     const unknown = [...(given?.keys() ?? [])].find((id) => id !== '' && !ids.includes(id));
@@ -102,12 +110,10 @@ function serversOf({ backends }: Pool, flags: ChooseFlags, measured: MeasuredPoo
   const first = firstTier(backends);
   const meanWeight = mean(first.map(({ weight }) => weight));
   // A deployment that serves its load has at least the concurrency that this takes.
-  const needed = measured
-    ? (measured.rate * measured.service.meanMs) / 1_000 / first.length / DEFAULTS.load
-    : 0;
+  const needed = (rate * (observed?.service.meanMs ?? 0)) / 1_000 / first.length / DEFAULTS.load;
   const usual = Math.max(DEFAULTS.concurrency, needed);
   return backends.map(({ id, weight }) => ({
-    ...serviceTimeOf(id, flags, measured),
+    ...serviceTimeOf(id, flags, observed),
     concurrency:
       flags.concurrency?.get(id) ??
       flags.concurrency?.get('') ??
@@ -115,9 +121,9 @@ function serversOf({ backends }: Pool, flags: ChooseFlags, measured: MeasuredPoo
   }));
 }
 
-function serviceTimeOf(id: string, flags: ChooseFlags, measured: MeasuredPool | null): ServiceTime {
+function serviceTimeOf(id: string, flags: ChooseFlags, observed: ObservedTimes | null): ServiceTime {
   const { serviceMs, serviceP99Ms } = flags;
-  const known = measured?.services.get(id) ?? measured?.service ?? { meanMs: DEFAULTS.serviceMs, spread: 1 };
+  const known = observed?.services.get(id) ?? observed?.service ?? { meanMs: DEFAULTS.serviceMs, spread: 1 };
   const meanMs = serviceMs?.get(id) ?? serviceMs?.get('') ?? known.meanMs;
   const p99Ms = serviceP99Ms?.get(id) ?? serviceP99Ms?.get('');
   if (p99Ms === undefined) return { meanMs, spread: known.spread };
@@ -127,18 +133,14 @@ function serviceTimeOf(id: string, flags: ChooseFlags, measured: MeasuredPool | 
   );
 }
 
-function measuredNotes(measured: MeasuredPool | null): string[] {
-  if (measured === null) return [];
-  return [
-    `The deployment's latencies, of ${counted(measured.attempts, 'request')}, count as service times. They include the network and any queueing, so a busy pool looks slower than it is.`,
-  ];
-}
-
-function settingsNotes(pool: Pool, log: LogReading | null): string[] {
+function modelNotes(pool: Pool, log: LogReading | null, observed: ObservedTimes | null): string[] {
   const sessions = log?.traffic.clients.some(Boolean)
     ? 'Each client IP of the log is one session'
     : `Sessions are assumed to have ${SESSION_REQUESTS} requests`;
   return [
+    observed !== null &&
+      `Service times are ${observed.basis}. They include the network and any queueing, so a busy pool looks slower than it is.`,
+    log?.observed === null && 'The log does not say how long backends took to respond.',
     pool.affinity.type === 'cookie' &&
       `With sticky sessions, the strategy places only the first request of each. ${sessions}.`,
     pool.fallbackPool !== undefined &&

@@ -23,6 +23,8 @@ export interface Cell {
   readonly replications: readonly Pick<Run, 'p99Ms' | 'failureRatio'>[];
 }
 
+/** From this fraction of failed requests on, the latency of the others would mislead. */
+export const FAILING = 0.01;
 /** By chance, the busiest of some hundred backends is this many standard deviations above its long-term load. */
 const SIGMAS = 3;
 const NEAR_CAPACITY = 0.9;

@@ -2,19 +2,14 @@
 
 import { type Command, InvalidArgumentError } from 'commander';
 import { strategySchema } from '../../../core/config/schema/strategy-schema.ts';
-import type { Scheme } from '../replay/raw-request.ts';
-import { addLogOptions } from '../replay/replay-options.ts';
+import { addLogOptions, type ReplayFlags } from '../replay/replay-options.ts';
 import { within } from '../support/list-options.ts';
 
 /** A value for all backends under the empty id, and exceptions by id. */
 export type ByBackend = ReadonlyMap<string, number>;
 
-export interface ChooseFlags {
-  readonly config?: string;
+export interface ChooseFlags extends Pick<ReplayFlags, 'config' | 'accessLog' | 'host' | 'scheme'> {
   readonly pool?: string;
-  readonly accessLog?: string;
-  readonly host?: string;
-  readonly scheme?: Scheme;
   readonly url?: string;
   readonly token?: string;
   readonly rate?: number;
@@ -60,11 +55,11 @@ function keyList(text: string): string[] {
 export function addChooseOptions(command: Command): void {
   const milliseconds = byBackend(within(0.1, 600_000, false));
   command
-    .option('--config <file>', 'the configuration (required)')
+    .option('--config <file>', 'the configuration (default: roundel.json, else an example pool)')
     .option('--pool <name>', 'needed if it has several pools')
     .option(
       '--rate <per second>',
-      `requests that reach the pool (default: from the log or --url, else ${100 * DEFAULTS.load} % of the capacity without its heaviest backend)`,
+      `requests that reach the pool (default: ${100 * DEFAULTS.load} % of the capacity without its heaviest backend)`,
       within(0.001, 10_000_000, false),
     )
     .option('--service-ms <ms>', `mean service time (default: ${DEFAULTS.serviceMs})`, milliseconds)
@@ -109,6 +104,7 @@ export function addChooseOptions(command: Command): void {
     )
     .addHelpText(
       'after',
-      '\n--service-ms, --service-p99-ms and --concurrency also take values by backend id: 50,big=20,old=120',
+      '\n--service-ms, --service-p99-ms and --concurrency also take values by backend id: 50,big=20,old=120\n' +
+        'The rate and the service times of --access-log, or else of --url, replace the defaults.',
     );
 }

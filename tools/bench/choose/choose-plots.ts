@@ -1,38 +1,32 @@
 // The plots of `bench choose`, one for each measure of its table.
 import type { DotPlot, Plot } from '../report/plot.ts';
-import type { Cell } from './cell.ts';
+import { type Cell, FAILING } from './cell.ts';
 import { SCENARIOS } from './model.ts';
 import type { ChooseReport } from './run-choose.ts';
 import { WHEN } from './words.ts';
 
-const SERIES = ['steady state', 'one slow backend', 'one dead backend'];
-const MILLISECONDS = { label: 'ms', scale: 'log' } as const;
-
-export function choosePlots({ rows, live, troubled }: ChooseReport): Plot[] {
-  const byScenario = (figure: (cell: Cell) => number | null) => ({
+export function choosePlots({ rows, live }: ChooseReport): Plot[] {
+  const byScenario = (figure: (cell: Cell) => number) => ({
     kind: 'dots' as const,
-    series: SERIES,
+    series: SCENARIOS.map((scenario) => WHEN[scenario]),
     rows: rows.map((row) => ({
       label: row.name,
       values: SCENARIOS.map((scenario) => figure(row[scenario])),
     })),
   });
-  const missing = 'A missing dot is an overload, in which latency grows without bound.';
-  const fails = rows.some((row) => SCENARIOS.some((scenario) => row[scenario].failureRatio > 0));
+  const cells = rows.flatMap((row) => SCENARIOS.map((scenario) => row[scenario]));
+  const fails = cells.some((cell) => !cell.isOverloaded && cell.failureRatio >= FAILING);
+  const mark = { value: Number.POSITIVE_INFINITY, label: fails ? 'overloaded or failing' : 'overloaded' };
+  const latency = (name: 'p50' | 'p99', share: string): DotPlot => ({
+    ...byScenario((cell) => (cell.failureRatio < FAILING ? cell[`${name}Ms`] : null) ?? mark.value),
+    title: `${name} latency`,
+    sentence: `${share} of the requests are faster than this. Further left is better. Beyond the red line, the load is not served.`,
+    axis: { label: 'ms', scale: 'log', mark },
+  });
   const plots: (DotPlot | false)[] = [
-    {
-      ...byScenario(({ p99Ms }) => p99Ms),
-      title: 'p99 latency',
-      sentence: `One answered request in a hundred takes longer. ${missing}`,
-      axis: MILLISECONDS,
-    },
-    {
-      ...byScenario(({ p50Ms }) => p50Ms),
-      title: 'p50 latency',
-      sentence: `Half of the answered requests take longer. ${missing}`,
-      axis: MILLISECONDS,
-    },
-    fails && {
+    latency('p99', '99 %'),
+    latency('p50', 'Half'),
+    cells.some((cell) => cell.failureRatio > 0) && {
       ...byScenario(({ failureRatio }) => 100 * failureRatio),
       title: 'Failed requests',
       sentence: 'Requests that timed out, or found no backend with spare capacity.',
@@ -41,13 +35,13 @@ export function choosePlots({ rows, live, troubled }: ChooseReport): Plot[] {
     {
       ...byScenario(({ busiestShare }) => 100 * busiestShare),
       title: "The busiest backend's share",
-      sentence: 'The largest part of the requests that one backend got.',
+      sentence: 'The largest share of the requests that one backend got.',
       axis: { label: '% of the requests', scale: 'linear' },
     },
     {
       kind: 'dots',
       title: 'Keys that move',
-      sentence: `The keys that go to another backend when ${troubled} leaves the pool. The other strategies keep no key on a backend.`,
+      sentence: 'The hash keys that change backend when one backend is removed.',
       axis: { label: '% of the keys', scale: 'linear' },
       series: ['moved'],
       rows: rows.flatMap(({ name, keysMovedRatio }) =>

@@ -3,7 +3,7 @@ import { counted } from '../../../core/text/plain-text.ts';
 import { COLUMNS, wrapped } from '../report/terminal-text.ts';
 import { median, sum } from '../support/statistics.ts';
 import type { Source } from './build-model.ts';
-import type { Cell } from './cell.ts';
+import { type Cell, FAILING } from './cell.ts';
 import type { LiveCell, LiveResult } from './live-run.ts';
 import { SCENARIOS, type Scenario } from './model.ts';
 import type { Row } from './recommend.ts';
@@ -13,19 +13,10 @@ import { listText, numberText, percentText, rangeText, WHEN } from './words.ts';
 
 const NAME = 27;
 /** The three columns of a scenario. */
-const WIDTHS = [8, 7, 7] as const;
+const WIDTHS = [9, 6, 7] as const;
 const GROUP = 22;
 const MOVED = 7;
-/** From this fraction of failed requests on, the latency of the others would mislead. */
-const FAILING = 0.01;
 const FAILURES_SHOWN = 0.0005;
-
-const SOURCES: Record<Source, string> = {
-  given: 'given',
-  log: 'from the log',
-  measured: 'measured',
-  assumed: 'assumed',
-};
 
 const shareText = (ratio: number): string => `${(100 * ratio).toFixed(ratio < 0.01 && ratio > 0 ? 2 : 1)}%`;
 
@@ -36,13 +27,18 @@ function msText(ms: number | null): string {
 
 const columns = (...texts: string[]): string =>
   texts.map((text, i) => text.padStart(WIDTHS[i] ?? 0)).join('');
-const line = (name: string, groups: readonly string[], last = ''): string =>
-  (
-    name.padEnd(NAME) +
-    groups.map((group) => group.padStart(GROUP)).join('') +
-    last.padStart(MOVED)
-  ).trimEnd();
+const line = (name: string, group: (scenario: Scenario) => string, last = ''): string =>
+  [name.padEnd(NAME), ...SCENARIOS.map((one) => group(one).padStart(GROUP)), last.padStart(MOVED)]
+    .join('')
+    .trimEnd();
 const nameOf = ({ name, isCurrent }: Row): string => `${isCurrent ? '*' : ' '} ${name}`;
+
+/** A term and its explanation in each line. A term without one is left out. */
+const termLines = (terms: Record<string, string | false>): string[] =>
+  Object.entries(terms).flatMap(([term, text]) => (text ? wrapped(text, `  ${term.padEnd(14)}`) : []));
+
+const sourceText = (source: Source, flag: string): string =>
+  `(${source === 'log' ? 'from the log' : source}${source === 'assumed' ? `; ${flag} sets it` : ''})`;
 
 function inputLines(report: ChooseReport): string[] {
   const { backends, sources, rate, capacity, key } = report;
@@ -51,31 +47,17 @@ function inputLines(report: ChooseReport): string[] {
   const tiers = new Set(backends.map(({ priority }) => priority)).size;
   const popularity = isKeyedByUrl(key) ? `some far more popular (Zipf ${ZIPF})` : 'equally popular';
   const keys = sources.keys === 'log' ? '' : `: ${numberText(KEYS)} keys, ${popularity}`;
-  const inputs: readonly (readonly [string, string, Source, string])[] = [
-    [
-      'rate',
-      `${numberText(rate)} requests/s, ${percentText(rate / capacity.steady)} of the capacity`,
-      sources.rate,
-      '--rate',
-    ],
-    ['service time', `mean ${range('serviceMs')} ms`, sources.service, '--service-ms'],
-    ['', `p99 ${range('serviceP99Ms')} ms`, sources.serviceP99, '--service-p99-ms'],
-    ['concurrency', `${range('concurrency')} per backend`, sources.concurrency, '--concurrency'],
-    ['isolates', String(report.isolates), sources.isolates, '--isolates'],
-    ['hash key', `${key.join(', ')}${keys}`, sources.keys, '--access-log'],
-  ];
   const inTiers = tiers > 1 ? ` in ${tiers} priority tiers` : '';
-  return [
-    ...wrapped(
-      `Pool ${report.pool}: ${counted(backends.length, 'backend')} of weight ${range('weight')}${inTiers}`,
-    ),
-    ...inputs.flatMap(([name, value, source, flag]) =>
-      wrapped(
-        `${value} (${SOURCES[source]}${source === 'assumed' ? `; ${flag} sets it` : ''})`,
-        `  ${name.padEnd(14)}`,
-      ),
-    ),
-  ];
+  const pool = `Pool ${report.pool}: ${counted(backends.length, 'backend')} of weight ${range('weight')}${inTiers}`;
+  const inputs = {
+    rate: `${numberText(rate)} requests/s, ${percentText(rate / capacity.steady)} of the capacity ${sourceText(sources.rate, '--rate')}`,
+    'service time': `mean ${range('serviceMs')} ms ${sourceText(sources.service, '--service-ms')}`,
+    '': `p99 ${range('serviceP99Ms')} ms ${sourceText(sources.serviceP99, '--service-p99-ms')}`,
+    concurrency: `${range('concurrency')} per backend ${sourceText(sources.concurrency, '--concurrency')}`,
+    isolates: `${report.isolates} ${sourceText(sources.isolates, '--isolates')}`,
+    'hash key': `${key.join(', ')}${keys} ${sourceText(sources.keys, '--access-log')}`,
+  };
+  return [...wrapped(pool), ...termLines(inputs)];
 }
 
 function cellText({ busiestShare, isOverloaded, isLowerBound, failureRatio, p50Ms, p99Ms }: Cell): string {
@@ -89,11 +71,10 @@ function cellText({ busiestShare, isOverloaded, isLowerBound, failureRatio, p50M
   return columns(share, msText(p50Ms), `${isLowerBound ? '≥' : ''}${msText(p99Ms)}`);
 }
 
-const titles = (slowdown: number): string[] => [
-  'steady state',
-  `one ${numberText(slowdown)}× slower`,
-  'one dead',
-];
+function titles(slowdown: number, last = ''): string {
+  const texts = { steady: 'all healthy', slow: `one ${numberText(slowdown)}× slower`, dead: 'one down' };
+  return line('  backends:', (scenario) => texts[scenario], last);
+}
 
 function fairShareOf({ backends }: ChooseReport): number {
   const first = Math.min(...backends.map(({ priority }) => priority));
@@ -112,36 +93,27 @@ function tableLines(report: ChooseReport): string[] {
     .filter(({ p99Ms }) => p99Ms !== null)
     .map(({ failureRatio }) => failureRatio)
     .filter((ratio) => ratio >= FAILURES_SHOWN && ratio < FAILING);
-  const legend = [
-    rows.some(({ isCurrent }) => isCurrent) && '* is configured.',
-    `Share: the busiest backend's part of the requests; by weight it would be ${percentText(fairShareOf(report))}. p50 and p99: milliseconds.`,
-    `Keys moved: when a backend leaves; – if keys have no fixed backend. The backend that is slow, dead or leaves is ${troubled}${isHottest ? '; with hashing, the slow and the dead one is that with the most requests' : ''}.`,
-    cells.some(({ isOverloaded }) => isOverloaded) &&
-      'Overloaded: a backend gets more than it can serve, so its queue keeps growing.',
-    cells.some((cell) => cellText(cell).includes('≥')) &&
-      '≥: a backend is near its capacity, and a longer run may show more.',
-    rare.length > 0 &&
-      `Where latencies are shown, up to ${percentText(Math.max(...rare))} of the requests fail.`,
-    `Each cell is ${replications} simulations of ${numberText(requests)} requests.`,
-    errors.length > 0 &&
-      `The typical p99 is known to ± ${percentText(median(errors))}, the least certain to ± ${percentText(Math.max(...errors))} (95 % confidence).`,
-  ];
+  const legend = {
+    '*': rows.some(({ isCurrent }) => isCurrent) && 'the configured strategy',
+    'slower, down': `the simulation slows or stops backend "${troubled}"${isHottest ? ' (with hashing, the busiest one)' : ''}`,
+    busiest: `the busiest backend's share of the requests; its fair share is ${percentText(fairShareOf(report))}`,
+    'p50, p99': 'median and 99th percentile latency in ms; lower is better',
+    '≥': cells.some((cell) => cellText(cell).includes('≥')) && 'at least: a backend is near its capacity',
+    overloaded: cells.some((cell) => cell.isOverloaded) && 'a backend gets more requests than it can serve',
+    'keys moved': 'hash keys that change backend when one backend is removed',
+    failures:
+      rare.length > 0 && `up to ${percentText(Math.max(...rare))} of the requests where a latency is shown`,
+    precision:
+      errors.length > 0 &&
+      `p99 ± ${percentText(median(errors))}, at worst ± ${percentText(Math.max(...errors))} (95 % confidence, ${replications} runs of ${numberText(requests)} requests)`,
+  };
+  const moved = ({ keysMovedRatio }: Row) => (keysMovedRatio === null ? '–' : shareText(keysMovedRatio));
   return [
-    line('', titles(report.slowdown), 'keys'),
-    line(
-      '  strategy',
-      SCENARIOS.map(() => columns('share', 'p50', 'p99')),
-      'moved',
-    ),
-    ...rows.map((row) =>
-      line(
-        nameOf(row),
-        SCENARIOS.map((scenario) => cellText(row[scenario])),
-        row.keysMovedRatio === null ? '–' : shareText(row.keysMovedRatio),
-      ),
-    ),
+    titles(report.slowdown, 'keys'),
+    line('  strategy', () => columns('busiest', 'p50', 'p99'), 'moved'),
+    ...rows.map((row) => line(nameOf(row), (scenario) => cellText(row[scenario]), moved(row))),
     '',
-    ...wrapped(legend.filter((sentence) => sentence !== false).join(' ')),
+    ...termLines(legend),
   ];
 }
 
@@ -166,33 +138,26 @@ function liveLines(
   );
   const chance = Math.max(...cells.map((cell) => cell.chance));
   const typicalMs = median(cells.flatMap(({ live }) => live.p99Ms ?? []));
-  const legend = [
-    `Live: a local workerd with mock origins, ${counted(requests, 'request')} in each cell that is not overloaded. Sim: the simulation of those same requests, which are too few to rank the strategies.`,
-    chance >= 0.05 &&
-      `A strategy's own random choices can move its live p99 by up to ${percentText(chance)}; --live-seconds lowers that.`,
-    slowMotion > 1 &&
-      `To keep up with the rate, time ran ${numberText(slowMotion)} times slower; latencies are scaled back.`,
-    overheadMs > typicalMs / 20 &&
-      `The edge on this machine added up to ${numberText(overheadMs)} ms of its own, which the simulation leaves out. If the machine was busy, run it again.`,
-    ...failing.map(
-      ({ name, scenario, live, simulated }) =>
-        `Under ${name} ${WHEN[scenario]}, ${percentText(live.failureRatio)} failed live and ${percentText(simulated.failureRatio)} in the simulation.`,
-    ),
-  ];
+  const failures = failing.map(
+    ({ name, scenario, live, simulated }) =>
+      `${name} ${WHEN[scenario]}: ${percentText(live.failureRatio)} live, ${percentText(simulated.failureRatio)} simulated`,
+  );
+  const legend = {
+    live: `measured on a local workerd with mock origins; ${counted(requests, 'request')}, too few for a ranking`,
+    'sim, off': 'the simulation of the same requests, and its deviation from live',
+    precision: chance >= 0.05 && `live p99 ± ${percentText(chance)} at worst; --live-seconds improves it`,
+    'slow motion': slowMotion > 1 && `time ran ${numberText(slowMotion)}× slower; latencies are scaled back`,
+    overhead:
+      overheadMs > typicalMs / 20 &&
+      `this machine added up to ${numberText(overheadMs)} ms to live; if it was busy, run again`,
+    failures: failures.join('; '),
+  };
   return [
-    line('', titles(slowdown)),
-    line(
-      '  p99 in ms',
-      SCENARIOS.map(() => columns('sim', 'live', 'off')),
-    ),
-    ...rows.map((row) =>
-      line(
-        nameOf(row),
-        SCENARIOS.map((scenario) => text(row.name, scenario)),
-      ),
-    ),
+    titles(slowdown),
+    line('  p99 in ms', () => columns('sim', 'live', 'off')),
+    ...rows.map((row) => line(nameOf(row), (scenario) => text(row.name, scenario))),
     '',
-    ...wrapped(legend.filter((sentence) => sentence !== false).join(' ')),
+    ...termLines(legend),
   ];
 }
 
@@ -242,6 +207,7 @@ export function chooseText(report: ChooseReport): string {
     inputLines(report),
     tableLines(report),
     report.live ? liveLines(report, report.live) : [],
+    report.error ? wrapped(`${report.error.message}. The simulation above is complete.`) : [],
     report.notes.flatMap((note) => wrapped(note, 'Note: ')),
     recommendationLines(report),
   ];

@@ -1,6 +1,6 @@
-// A thread that simulates one cell of the comparison after the other.
+// A thread that simulates one row of the comparison after the other.
 import { parentPort } from 'node:worker_threads';
 import { serveTasks } from '../harness/in-threads.ts';
-import { simulateCell } from './simulate-pool.ts';
+import { simulateRow } from './simulate-pool.ts';
 
-serveTasks(parentPort, simulateCell);
+serveTasks(parentPort, simulateRow);

@@ -4,6 +4,7 @@
 import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import type { LabOptions } from '../harness/lab.ts';
 import { InputError } from '../support/input-error.ts';
 import { mean, median, quantile, sum } from '../support/statistics.ts';
 import { pause } from '../support/until.ts';
@@ -44,14 +45,11 @@ export interface LiveResult {
   readonly cells: readonly LiveCell[];
 }
 
-export interface LiveOptions {
-  readonly seed: number;
-  readonly quick: boolean;
+export interface LiveOptions extends LabOptions {
   /** Of each cell; null for the default. */
   readonly seconds: number | null;
   /** Requests per second of all cells that run at once. Default: `RATE_MAX`. */
   readonly rateMax?: number;
-  readonly progress: (line: string) => void;
 }
 
 interface NamedSetting extends Setting, Pick<Cell, 'troubled'> {
@@ -82,6 +80,8 @@ const HALVINGS_MAX = 2;
  * whatever became of the earlier ones, so the backlog would grow until workerd has no file descriptors left.
  */
 const BACKLOG = { probes: 20, ms: 3_000 };
+/** A round is also given up if it ends late by this time, plus so many times the highest simulated p99. */
+const LATE = { ms: 10_000, p99s: 5 };
 const WARM_UP_SERVICES = 4;
 const SIMULATIONS = 16;
 /** A cell is not repeated once the standard error of its p99 is below this fraction. */
@@ -117,52 +117,55 @@ export async function runLive(
   );
   const repeats = repeatsOf(deviations, atOnce * Math.ceil(settings.length / atOnce));
   const planned = settings.flatMap((setting, i) => new Array<NamedSetting>(repeats[i] ?? 1).fill(setting));
-  const typicalP99Ms = median(simulations.flat().flatMap(({ p99Ms }) => p99Ms ?? []));
-  const overheadMsMax = Math.max(OVERHEAD_MS_MIN, OVERHEAD_RATIO * (typicalP99Ms || 0));
-  const roundSeconds = (trace.atMs.at(-1) ?? 0) / 1_000 + 2;
+  const p99sMs = simulations.flat().map(({ p99Ms }) => p99Ms ?? 0);
+  const overheadMsMax = Math.max(OVERHEAD_MS_MIN, OVERHEAD_RATIO * median(p99sMs));
+  const roundMs = (trace.atMs.at(-1) ?? 0) + 2 * WARM_UP_MS_MIN + Math.max(...p99sMs);
+  const deadlineMs = roundMs + LATE.ms + LATE.p99s * Math.max(...p99sMs);
 
-  progress('choose: starting workerd');
   const mocks = await startMockOrigins();
-  const measured: Measured[] = [];
+  const measured: Run[] = [];
   let overheadMs = 0;
+  let edge: LiveEdge | null = null;
   try {
-    const edge = await startLiveEdge(model.isolates);
-    try {
-      for (let round = 0, size = atOnce, halvings = 0; measured.length < planned.length; round++) {
-        const left = planned.slice(measured.length);
-        const rounds = Math.ceil(left.length / size);
-        const own = left.slice(0, Math.ceil(left.length / rounds));
-        const onStart = () => progress(`choose: live, about ${Math.ceil(rounds * roundSeconds)} s left`);
-        const isSmallest = own.length === 1 || halvings === HALVINGS_MAX;
-        const limitMs = isSmallest ? Math.max(BACKLOG.ms, overheadMsMax) : overheadMsMax;
-        const result = await edge.whileRunning((ended) =>
-          runRound({ round, model, trace, limitMs, isSmallest, ended, onStart }, own, edge, mocks),
-        );
-        if (result === null && isSmallest) {
-          throw new InputError(
-            `Cannot finish --live: this machine does not keep up with ${numberText(own.length * rate)} requests/s; run it when the machine is idle, lower --rate, or leave --live out`,
-          );
-        }
-        if (result === null) {
-          progress('choose: this machine does not keep up, so fewer strategies run at once');
-          size = Math.ceil(own.length / 2);
-          halvings++;
-        } else {
-          measured.push(...result.measured);
-          overheadMs = Math.max(overheadMs, result.overheadMs / slowMotion);
-        }
+    for (let round = 0, size = atOnce, halvings = 0; measured.length < planned.length; round++) {
+      if (!edge) progress('choose: starting workerd');
+      edge ??= await startLiveEdge(model.isolates);
+      const left = planned.slice(measured.length);
+      const rounds = Math.ceil(left.length / size);
+      const own = left.slice(0, Math.ceil(left.length / rounds));
+      const onStart = () => progress(`choose: live, about ${Math.ceil((rounds * roundMs) / 1_000)} s left`);
+      const isSmallest = own.length === 1 || halvings === HALVINGS_MAX;
+      const limitMs = isSmallest ? Math.max(BACKLOG.ms, overheadMsMax) : overheadMsMax;
+      const result = await runRound(
+        { round, model, trace, limitMs, deadlineMs, isSmallest, onStart },
+        own,
+        edge,
+        mocks,
+      );
+      edge.ended.throwIfAborted();
+      if (result) {
+        measured.push(...result.runs);
+        overheadMs = Math.max(overheadMs, result.overheadMs / slowMotion);
+        continue;
       }
-    } finally {
+      const problem = `this machine does not keep up with ${numberText(own.length * rate)} requests/s`;
+      if (isSmallest) throw new Error(`${problem}; run it when the machine is idle, or lower --rate`);
+      progress(`choose: ${problem}, so fewer strategies run at once`);
+      size = Math.ceil(own.length / 2);
+      halvings++;
+      // A new edge starts in seconds, whereas this one may need minutes for its backlog.
       await edge.stop();
+      edge = null;
     }
   } finally {
     mocks.stop();
+    await edge?.stop();
   }
   const cells = settings.map((setting, i) => ({
     name: setting.name,
     scenario: setting.scenario,
     live: figuresOf(
-      measured.filter((one) => one.setting === setting).map(({ run }) => run),
+      measured.filter((_, k) => planned[k] === setting),
       slowMotion,
     ),
     runs: repeats[i] ?? 1,
@@ -219,31 +222,26 @@ function inSlowMotion(model: Model, factor: number): Model {
   return { ...model, pool, servers, rate: model.rate / factor };
 }
 
-interface Measured {
-  readonly setting: NamedSetting;
-  readonly run: Run;
-}
-
 interface Round {
   readonly round: number;
   readonly model: Model;
   readonly trace: Trace;
   /** For the p99 of the edge's own delay. */
   readonly limitMs: number;
+  /** For the whole round. */
+  readonly deadlineMs: number;
   /** No smaller round can follow it. */
   readonly isSmallest: boolean;
-  /** Aborted when workerd has ended. */
-  readonly ended: AbortSignal;
   onStart(): void;
 }
 
 /** Null if the round was given up, because its figures would be those of the machine and not of the strategies. */
 async function runRound(
-  { round, model, trace, limitMs, isSmallest, ended, onStart }: Round,
+  { round, model, trace, limitMs, deadlineMs, isSmallest, onStart }: Round,
   settings: readonly NamedSetting[],
   edge: LiveEdge,
   mocks: MockOrigins,
-): Promise<{ measured: Measured[]; overheadMs: number } | null> {
+): Promise<{ runs: Run[]; overheadMs: number } | null> {
   const cells = settings.map((setting, number) => {
     const { strategy, scenario } = setting;
     const own = modelFor(model, setting);
@@ -253,7 +251,7 @@ async function runRound(
     );
     // Isolates keep their measurements by the pool's name, so no name is used twice.
     const id = `pool-${round}-${number}`;
-    return { setting, origins, id, pool: livePool(model.pool, strategy, urls, scenario === 'dead') };
+    return { origins, id, pool: livePool(model.pool, strategy, urls, scenario === 'dead') };
   });
   const pools = [...cells, { id: 'instant', pool: { backends: [{ id: 'a', url: mocks.instantUrl }] } }];
   const config: ConfigDocument = {
@@ -269,7 +267,9 @@ async function runRound(
   onStart();
   const agent = new Agent({ keepAlive: true });
   const givingUp = new AbortController();
-  const signal = AbortSignal.any([givingUp.signal, ended]);
+  const signal = AbortSignal.any([givingUp.signal, edge.ended]);
+  signal.addEventListener('abort', () => agent.destroy());
+  const deadline = setTimeout(() => givingUp.abort(), deadlineMs);
   // Each cell waits on it.
   setMaxListeners(0, signal);
   const target = { ports: edge.ports, agent, signal };
@@ -287,22 +287,20 @@ async function runRound(
     overheads.push(Math.min(ms, limitMs));
     if (ms > limitMs) late++;
     else if (isSmallest) late = 0;
-    if (isSmallest ? late < BACKLOG.probes : late <= count / 100) return;
-    givingUp.abort();
-    // Otherwise the next round needs an edge that has worked off its backlog.
-    if (isSmallest) agent.destroy();
+    if (isSmallest ? late >= BACKLOG.probes : late > count / 100) givingUp.abort();
   };
   try {
-    const [, ...measured] = await Promise.all([
+    const [, ...runs] = await Promise.all([
       sendTrace(probes, { ...target, path: '/instant', timeoutMs: limitMs, onLatency }),
-      ...cells.map(async ({ setting, origins, id }, i) => {
+      ...cells.map(async ({ origins, id }, i) => {
         // All cells have the same trace, and would otherwise send each request at the same moment.
         await pause((i * WARM_UP_MS_MIN) / cells.length);
-        return { setting, run: runOf(await sendTrace(trace, { ...target, path: `/${id}` }), trace, origins) };
+        return runOf(await sendTrace(trace, { ...target, path: `/${id}` }), trace, origins);
       }),
     ]);
-    return givingUp.signal.aborted ? null : { measured, overheadMs: quantile(overheads, 0.99) };
+    return givingUp.signal.aborted ? null : { runs, overheadMs: quantile(overheads, 0.99) };
   } finally {
+    clearTimeout(deadline);
     agent.destroy();
   }
 }

@@ -1,6 +1,6 @@
-// Takes a pool's keys and arrivals from an access log. Of a long log it takes the busiest stretch, since that is when
-// the strategy matters.
-import type { Config } from '../../../core/config/schema/schema.ts';
+// Takes a pool's keys, arrivals and service times from an access log. Keys and arrivals are those of its busiest
+// stretch, since that is when the strategy matters.
+import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import { counted } from '../../../core/text/plain-text.ts';
 import { readLog } from '../replay/access-log.ts';
@@ -8,8 +8,11 @@ import type { Scheme } from '../replay/raw-request.ts';
 import { createRouter } from '../replay/router.ts';
 import { DEFAULT_HOST } from '../replay/run-replay.ts';
 import { InputError } from '../support/input-error.ts';
+import { mean, quantile } from '../support/statistics.ts';
+import { estimate } from './cell.ts';
 import type { LoggedTraffic } from './model.ts';
-import { numberText, percentText } from './words.ts';
+import { LATENCY_MS_MIN, type ObservedTimes, OWN_REQUESTS_MIN, ofMeanAndP99 } from './service-time.ts';
+import { listText, numberText, percentText } from './words.ts';
 
 export interface LogSource {
   readonly name: string;
@@ -22,6 +25,8 @@ export interface LogReading {
   readonly traffic: LoggedTraffic;
   /** Requests per second in the stretch; null if the log has no times. */
   readonly rate: number | null;
+  /** Null if the log has no durations. */
+  readonly observed: ObservedTimes | null;
   readonly notes: readonly string[];
 }
 
@@ -50,6 +55,9 @@ export function readTraffic(
   const pools = Object.entries(config.pools).map(([id, one]) => [id, { ...one, backends: [] }]);
   const router = createRouter({ ...config, pools: Object.fromEntries(pools) }, 1);
   const lines: Line[] = [];
+  const durationsMs = new Map<string, number[]>();
+  const durationFields = new Set<string>();
+  const { attemptMs } = (config.pools[pool] as Pool).timeouts;
   const count = { all: 0, skipped: 0, hits: 0, maybeHits: 0, unsampled: 0 };
   const absent = new Set(keySources);
   for (const entry of readLog(text, name, host ?? DEFAULT_HOST, scheme ?? null)) {
@@ -60,13 +68,20 @@ export function readTraffic(
     }
     const destination = router.route(entry);
     if (destination === null || destination === 'static' || destination.pool !== pool) continue;
-    const { at, own, target, fields, clientIp } = entry;
+    const { at, own, target, fields, clientIp, status, duration } = entry;
     if (own?.cache === 'hit') {
       count.hits++;
       continue;
     }
     if (!own && destination.route.cache.enabled) count.maybeHits++;
     count.unsampled += own && own.sampleRatio > 0 ? 1 / own.sampleRatio : 1;
+    // WebSockets (101), aborts (499), failures and streams that outlast the timeout say nothing about a backend's work.
+    if (duration && status >= 200 && status < 499 && duration.ms <= attemptMs) {
+      const backend = own?.backend ?? '';
+      if (!durationsMs.has(backend)) durationsMs.set(backend, []);
+      durationsMs.get(backend)?.push(duration.ms);
+      durationFields.add(duration.field);
+    }
     const request = { target, received: fields, clientIp };
     for (const source of absent) if (strategyKey(request, [source]) !== '') absent.delete(source);
     lines.push({ at, key: strategyKey(request, keySources), client: clientIp });
@@ -110,11 +125,21 @@ export function readTraffic(
       new Set(traffic.keys).size === 1 &&
       `All requests of the log have the same hash key (${keySources.join(', ')}), as behind a proxy. Try another with --key.`,
   ];
-  return {
-    traffic,
-    rate,
-    notes: notes.filter((note) => note !== false),
-  };
+  const observed = durationsMs.size === 0 ? null : observedIn(durationsMs, [...durationFields]);
+  return { traffic, rate, observed, notes: notes.filter((note) => note !== false) };
+}
+
+/** @param byBackend only Roundel's own log names backends */
+function observedIn(byBackend: ReadonlyMap<string, number[]>, fields: readonly string[]): ObservedTimes {
+  const fitted = (ms: number[]) => ofMeanAndP99(Math.max(LATENCY_MS_MIN, mean(ms)), quantile(ms, 0.99));
+  const all = [...byBackend.values()].flat();
+  const service = fitted(all);
+  const distinct = [...byBackend].filter(
+    ([, ms]) =>
+      ms.length >= OWN_REQUESTS_MIN && Math.abs(mean(ms) - service.meanMs) > 2 * estimate(ms).within,
+  );
+  const basis = `the log's ${listText(fields)}, for ${counted(all.length, 'backend response')}`;
+  return { service, services: new Map(distinct.map(([id, ms]) => [id, fitted(ms)])), basis };
 }
 
 const keysOf = (lines: readonly Line[]) => ({

@@ -4,26 +4,17 @@
 import type { Health } from '../../../core/api/status.ts';
 import type { BackendTraffic, Stats } from '../../../core/api/telemetry.ts';
 import type { DiscoveredBackend } from '../../../core/discovery/discovered-backends.ts';
+import { counted } from '../../../core/text/plain-text.ts';
 import { connect, findConnection, toFailure } from '../../../local/admin/connection.ts';
 import { StartError } from '../../../local/support/start-error.ts';
 import { InputError } from '../support/input-error.ts';
 import { sum } from '../support/statistics.ts';
-import { ofP50AndP99, type ServiceTime } from './service-time.ts';
+import { LATENCY_MS_MIN, type ObservedTimes, OWN_REQUESTS_MIN, ofP50AndP99 } from './service-time.ts';
 
-export interface MeasuredPool {
+export interface MeasuredPool extends ObservedTimes {
   readonly rate: number;
-  readonly attempts: number;
-  /** Of all backends together. */
-  readonly service: ServiceTime;
-  /** By id, for the backends with enough requests for a latency of their own. */
-  readonly services: ReadonlyMap<string, ServiceTime>;
   readonly discovered: readonly DiscoveredBackend[];
 }
-
-/** With fewer, backends would seem to differ by chance. */
-const ATTEMPTS_MIN = 100;
-/** Clocks in workerd have whole milliseconds. */
-const LATENCY_MS_MIN = 0.5;
 
 export async function measurePool(
   flags: { url: string; token?: string },
@@ -68,13 +59,13 @@ export function measuredPool(
   const services = [...new Set(timed.map(([id]) => id))].flatMap((id) => {
     const own = timed.filter(([other]) => other === id);
     const meanMs = (service.meanMs * meanOf(own, 'p50Ms')) / p50Ms;
-    return attemptsOf(own) < ATTEMPTS_MIN ? [] : [[id, { ...service, meanMs }] as const];
+    return attemptsOf(own) < OWN_REQUESTS_MIN ? [] : [[id, { ...service, meanMs }] as const];
   });
   const busy = seconds.filter(({ pools }) => (pools[pool] ?? 0) > 0).map(({ second }) => second);
   const spanSeconds = busy.length === 0 ? 10 * tens.length : Math.max(...busy) - Math.min(...busy) + 1;
   return {
     rate: attemptsOf(intervals) / spanSeconds,
-    attempts: attemptsOf(intervals),
+    basis: `the deployment's latencies, for ${counted(attemptsOf(intervals), 'request')}`,
     service,
     services: new Map(services),
     discovered: Object.entries(health.pools[pool]?.backends ?? {}).flatMap(([id, { discovered }]) =>

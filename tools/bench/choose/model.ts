@@ -6,6 +6,9 @@ import type { ServiceTime } from './service-time.ts';
 export const SCENARIOS = ['steady', 'slow', 'dead'] as const;
 export type Scenario = (typeof SCENARIOS)[number];
 
+export const byScenario = <T>(of: (scenario: Scenario) => T) =>
+  Object.fromEntries(SCENARIOS.map((scenario) => [scenario, of(scenario)])) as Record<Scenario, T>;
+
 export interface Server extends ServiceTime {
   /** How many requests it works on at once. Further ones wait in the order of their arrival. */
   readonly concurrency: number;

@@ -207,7 +207,7 @@ export function recommend(model: Model, rows: readonly Row[], needsKeys: boolean
       : []),
   ];
   if (chosen.steady.isOverloaded) {
-    const reason = `The pool as a whole has the capacity, but even ${chosen.name} loads one backend to ${percentText(chosen.steady.utilization)} in the steady state. Match the weights to the backends' capacities${hashes(chosen.strategy) ? ', or try a more even hash key' : ''}.`;
+    const reason = `The pool as a whole has the capacity, but even ${chosen.name} loads one backend to ${percentText(chosen.steady.utilization)} ${WHEN.steady}. Match the weights to the backends' capacities${hashes(chosen.strategy) ? ', or try a more even hash key' : ''}.`;
     return { ...none, reasons: [reason, ...remarks] };
   }
 

@@ -2,17 +2,16 @@
 // pools. Service times are long, so that the edge's own time and a busy machine hardly count.
 import type { Command } from 'commander';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
-import { checkedConfig } from '../../../local/start/config-file.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { environmentText, numbersTable } from '../report/numbers-table.ts';
+import { InputError } from '../support/input-error.ts';
 import { namedList } from '../support/list-options.ts';
 import { median } from '../support/statistics.ts';
-import { buildModel } from './build-model.ts';
 import type { ChooseFlags } from './choose-options.ts';
 import { chooseText, deviationOf } from './choose-text.ts';
-import { type ChooseReport, compareOn } from './run-choose.ts';
+import { type ChooseReport, compareOn, configOf } from './run-choose.ts';
 
 interface Example {
   readonly name: string;
@@ -100,16 +99,9 @@ export async function runAccuracy(options: LabOptions & AccuracyFlags): Promise<
   const pools: ChooseReport[] = [];
   for (const { name, pool, flags } of options.pool ?? EXAMPLES) {
     options.progress(`choose-accuracy: pool ${name}`);
-    const document = JSON.stringify({ pools: { [name]: pool } });
-    const { config } = checkedConfig(new TextEncoder().encode(document), name);
-    const described = buildModel(config, name, flags, null, null);
-    const report = await compareOn(
-      described,
-      config,
-      name,
-      { ...flags, liveSeconds: SECONDS },
-      { ...options, rateMax: RATE_MAX },
-    );
+    const live = { ...flags, liveSeconds: SECONDS };
+    const report = await compareOn(configOf(name, pool), name, live, { ...options, rateMax: RATE_MAX });
+    if (report.error) throw new InputError(report.error.message);
     pools.push({ ...report, config: 'the configuration' });
   }
   const { seed, quick } = options;

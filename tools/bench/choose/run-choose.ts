@@ -1,11 +1,13 @@
 // `bench choose`: compares the strategies on the user's own pool, and recommends one.
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { Config, Pool } from '../../../core/config/schema/schema.ts';
+import type { Config, Pool, PoolDocument } from '../../../core/config/schema/schema.ts';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
 import { isInRotation } from '../../../core/in-rotation.ts';
 import { plain } from '../../../core/text/plain-text.ts';
+import { checkedConfig, PROJECT_FILE } from '../../../local/start/config-file.ts';
 import { programFile } from '../../../local/support/repository.ts';
 import { inThreads } from '../harness/in-threads.ts';
 import type { LabOptions } from '../harness/lab.ts';
@@ -15,15 +17,14 @@ import { describeEnvironment, type Environment } from '../report/environment.ts'
 import { InputError } from '../support/input-error.ts';
 import { buildModel, type DescribedModel, poolNameIn } from './build-model.ts';
 import { type Candidate, candidatesFor, hashes } from './candidates.ts';
-import { cellOf } from './cell.ts';
 import type { ChooseFlags } from './choose-options.ts';
 import type { LiveOptions, LiveResult } from './live-run.ts';
-import { readTraffic } from './logged-traffic.ts';
-import { measurePool } from './measured-pool.ts';
-import { capacityOf, inServiceOf, type Model, SCENARIOS, type Scenario } from './model.ts';
+import { type LogReading, readTraffic } from './logged-traffic.ts';
+import { type MeasuredPool, measurePool } from './measured-pool.ts';
+import { byScenario, capacityOf, inServiceOf, type Model, SCENARIOS, type Scenario } from './model.ts';
 import { type Recommendation, type Row, recommend } from './recommend.ts';
 import { quantileMs } from './service-time.ts';
-import type { CellResult, CellTask } from './simulate-pool.ts';
+import type { RowTask } from './simulate-pool.ts';
 import type { RunLength } from './trace.ts';
 
 export interface ChooseReport {
@@ -56,9 +57,12 @@ export interface ChooseReport {
   readonly recommendation: Recommendation;
   readonly notes: readonly string[];
   readonly live: LiveResult | null;
+  /** Why `--live` failed, in the form in which `--json` reports every error. */
+  readonly error?: { readonly code: 'failed'; readonly message: string };
 }
 
 const THREAD = pathToFileURL(programFile('tools/bench/choose/choose-thread.ts'));
+const EXAMPLE = { backends: ['a', 'b', 'c'].map((id) => ({ id, url: `http://${id}.invalid` })) };
 const REPLICATIONS = 8;
 const REPLICATIONS_MIN = 4;
 const REQUESTS = 10_000;
@@ -74,35 +78,45 @@ export async function runChoose(
   flags: ChooseFlags,
   folder: string,
 ): Promise<ChooseReport> {
-  if (flags.config === undefined) throw new InputError('Cannot choose a strategy without --config FILE');
-  const config = readConfig(resolve(folder, flags.config), flags.config);
+  const { config: file = PROJECT_FILE, accessLog, url, host, scheme } = flags;
+  const { progress } = options;
+  const isAsked = (flags.config ?? flags.pool ?? url) !== undefined;
+  const own = isAsked || existsSync(resolve(folder, file)) ? readConfig(resolve(folder, file), file) : null;
+  const config = own && (isAsked || Object.keys(own.pools).length > 0) ? own : configOf('example', EXAMPLE);
   const name = poolNameIn(config, flags.pool);
-  const { accessLog, url, host, scheme } = flags;
-  if (url !== undefined) options.progress('choose: reading the statistics of the deployment');
+  if (url !== undefined) progress('choose: reading the statistics of the deployment');
   const measured = url === undefined ? null : await measurePool({ ...flags, url }, name);
-  const readFrom = (file: string) => {
-    options.progress(`choose: reading ${file}`);
-    const log = { name: file, text: readLogText(resolve(folder, file), file), host, scheme };
-    const key = flags.key ?? (config.pools[name] as Pool).strategy.key;
-    return readTraffic(log, config, name, key, options.progress);
-  };
-  const described = buildModel(
-    config,
-    name,
-    flags,
-    accessLog === undefined ? null : readFrom(accessLog),
-    measured,
-  );
-  return { ...(await compareOn(described, config, name, flags, options)), config: flags.config };
+  if (accessLog !== undefined) progress(`choose: reading ${accessLog}`);
+  const key = flags.key ?? (config.pools[name] as Pool).strategy.key;
+  const readFrom = (log: string) =>
+    readTraffic(
+      { name: log, text: readLogText(resolve(folder, log), log), host, scheme },
+      config,
+      name,
+      key,
+      progress,
+    );
+  const log = accessLog === undefined ? null : readFrom(accessLog);
+  const report = await compareOn(config, name, flags, options, log, measured);
+  const example = `This folder has no ${file} with a pool, so this is an example. Name your own file with --config.`;
+  return { ...report, config: file, notes: [...(config === own ? [] : [example]), ...report.notes] };
+}
+
+/** A configuration that sends every request to this pool. */
+export function configOf(name: string, pool: PoolDocument): Config {
+  const document = { pools: { [name]: pool }, routes: [{ id: 'all', pool: name }] };
+  return checkedConfig(Buffer.from(JSON.stringify(document)), name).config;
 }
 
 export async function compareOn(
-  { model, sources, notes }: DescribedModel,
   config: Config,
   name: string,
   flags: ChooseFlags,
   options: LabOptions & Pick<LiveOptions, 'rateMax'>,
+  log: LogReading | null = null,
+  measured: MeasuredPool | null = null,
 ): Promise<ChooseReport> {
+  const { model, sources, notes } = buildModel(config, name, flags, log, measured);
   const { seed, quick, progress } = options;
   const { pool, servers, rate, isolates, slowdown } = model;
   const current = (config.pools[name] as Pool).strategy;
@@ -113,16 +127,20 @@ export async function compareOn(
   live?.checkLive(model);
   const { length, replications } = planOf(model, quick, flags.requests);
   const seeds = Array.from({ length: replications }, (_, i) => 7_919 * seed + i);
-  const rows = await simulateRows(model, candidates, length, seeds, progress);
-  // An overload has no latency to compare, and its queues would take long to drain.
-  const served = rows.flatMap((row) =>
-    SCENARIOS.filter((scenario) => row[scenario].p99Ms !== null).map((scenario) => ({
-      ...row,
-      scenario,
-      troubled: row[scenario].troubled,
-    })),
+  const tasks: RowTask[] = candidates.map((candidate) => ({ candidate, model, length, seeds }));
+  const rows = await inThreads<RowTask, Row>(THREAD, tasks, Math.min(8, availableParallelism()), (task) =>
+    progress(`choose: simulating ${task.candidate.name} (${tasks.indexOf(task) + 1} of ${tasks.length})`),
   );
-  const isShort = length.requests < (SERVICES / 4) * inServiceOf(model) && served.length > 0;
+  // An overload has no latency to compare, and its queues would take long to drain.
+  const served = rows
+    .flatMap((row) => SCENARIOS.map((scenario) => ({ ...row, ...row[scenario], scenario })))
+    .filter(({ p99Ms }) => p99Ms !== null);
+  const remarks = [
+    served.length > 0 &&
+      length.requests < (SERVICES / 4) * inServiceOf(model) &&
+      'The runs are short for so large a pool, so latencies may be too low. Raise --requests.',
+    served.length === 0 && live !== null && 'Nothing was run live, since every strategy is overloaded.',
+  ];
   return {
     lab: 'choose',
     environment: describeEnvironment({ seed, quick }, live ? ['workerd'] : []),
@@ -146,25 +164,17 @@ export async function compareOn(
     requests: length.requests,
     rows,
     recommendation: recommend(model, rows, hashes(current) || flags.key !== undefined),
-    notes: [
-      ...notes,
-      ...(isShort
-        ? ['The runs are short for so large a pool, so latencies may be too low. Raise --requests.']
-        : []),
-      ...(live && served.length === 0 ? ['Nothing was run live, since every strategy is overloaded.'] : []),
-    ],
-    live:
-      live && served.length > 0
-        ? await live.runLive(model, served, { ...options, seconds: flags.liveSeconds ?? null })
-        : null,
+    notes: [...notes, ...remarks.filter((note) => note !== false)],
+    live: null,
+    ...(served.length > 0 &&
+      (await live?.runLive(model, served, { ...options, seconds: flags.liveSeconds ?? null }).then(
+        (result) => ({ live: result }),
+        ({ message }: Error) => ({
+          error: { code: 'failed', message: `Cannot finish --live: ${message}` } as const,
+        }),
+      ))),
   };
 }
-
-const byScenario = <T>(of: (scenario: Scenario) => T): Record<Scenario, T> => ({
-  steady: of('steady'),
-  slow: of('slow'),
-  dead: of('dead'),
-});
 
 function selected(all: readonly Candidate[], types: readonly string[] | undefined): readonly Candidate[] {
   const unknown = types?.find((type) => !STRATEGY_TYPES.some((known) => known === type));
@@ -187,40 +197,4 @@ function planOf(model: Model, quick: boolean, given: number | undefined) {
   const requests = given ?? Math.round(Math.min(wanted, affordable / replications) / 100) * 100;
   const length: RunLength = { warmUp: Math.ceil(requests * warmUpRatio), requests };
   return { length, replications: quick ? REPLICATIONS_MIN : replications };
-}
-
-async function simulateRows(
-  model: Model,
-  candidates: readonly Candidate[],
-  length: RunLength,
-  seeds: readonly number[],
-  progress: LabOptions['progress'],
-): Promise<Row[]> {
-  const tasks = candidates.flatMap(({ name, strategy }, i) =>
-    SCENARIOS.map((scenario) => ({
-      model,
-      strategy,
-      scenario,
-      length,
-      seeds,
-      label: `${name} (${i + 1} of ${candidates.length})`,
-    })),
-  );
-  const results = await inThreads<CellTask & { label: string }, CellResult>(
-    THREAD,
-    tasks,
-    Math.min(8, availableParallelism()),
-    ({ scenario, label }) => {
-      if (scenario === 'steady') progress(`choose: simulating ${label}`);
-    },
-  );
-  return candidates.map((candidate, i) => {
-    const resultOf = (scenario: Scenario) =>
-      results[i * SCENARIOS.length + SCENARIOS.indexOf(scenario)] as CellResult;
-    const cells = byScenario((scenario) => {
-      const { runs, troubled } = resultOf(scenario);
-      return cellOf({ ...model, troubled }, scenario, runs);
-    });
-    return { ...candidate, ...cells, keysMovedRatio: resultOf('steady').keysMovedRatio };
-  });
 }

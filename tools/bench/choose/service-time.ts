@@ -7,6 +7,21 @@ export interface ServiceTime {
   readonly spread: number;
 }
 
+/** What a log or a deployment shows of a pool's backends. */
+export interface ObservedTimes {
+  /** Of all backends together. */
+  readonly service: ServiceTime;
+  /** By id, for the backends with enough requests for a time of their own. */
+  readonly services: ReadonlyMap<string, ServiceTime>;
+  /** What was observed, for the report. */
+  readonly basis: string;
+}
+
+/** With fewer requests, backends would seem to differ by chance. */
+export const OWN_REQUESTS_MIN = 100;
+/** Most logs, and clocks in workerd, have whole milliseconds. */
+export const LATENCY_MS_MIN = 0.5;
+
 /** With heavier tails, the mean depends on requests that are too rare for a run to see. */
 const SPREAD_MAX = 2.5;
 

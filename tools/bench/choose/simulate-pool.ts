@@ -1,11 +1,13 @@
-// Simulates a pool under one strategy in one scenario: a single run over a trace, or a cell's replications.
+// Simulates a pool under one strategy as a single run over a trace, as a cell's replications, or as a table row.
 import type { Pool, Strategy } from '../../../core/config/schema/schema.ts';
 import { seededRandom } from '../../../core/random.ts';
-import { hashes } from './candidates.ts';
+import { type Candidate, hashes } from './candidates.ts';
+import { cellOf } from './cell.ts';
 import { Isolates } from './isolates.ts';
 import { hottestOf, keysMoved } from './key-owners.ts';
-import type { Model, Scenario } from './model.ts';
+import { byScenario, type Model, type Scenario } from './model.ts';
 import { Origins } from './origins.ts';
+import type { Row } from './recommend.ts';
 import { SimulatedRequest, type World } from './simulated-request.ts';
 import { Timeline } from './timeline.ts';
 import { drawTrace, type RunLength, type Trace } from './trace.ts';
@@ -25,19 +27,12 @@ export interface Setting {
   readonly scenario: Scenario;
 }
 
-export interface CellTask extends Setting {
+export interface RowTask {
+  readonly candidate: Candidate;
   readonly model: Model;
   readonly length: RunLength;
   /** One for each replication. */
   readonly seeds: readonly number[];
-}
-
-export interface CellResult {
-  readonly runs: readonly Run[];
-  /** The index of the backend that was slow or dead. */
-  readonly troubled: number;
-  /** Only in the steady state. */
-  readonly keysMovedRatio: number | null;
 }
 
 const KEYS_MAX = 20_000;
@@ -99,7 +94,8 @@ export function simulateRun(model: Model, { strategy, scenario }: Setting, trace
   return runOf(latenciesMs, trace, world.origins);
 }
 
-export function simulateCell(task: CellTask): CellResult {
+/** `troubled` is the index of the backend that was slow or dead. Keys are moved only in the steady state. */
+export function simulateCell(task: Setting & Omit<RowTask, 'candidate'>) {
   const { length, seeds, strategy, scenario } = task;
   const pool = poolWith(task.model.pool, strategy);
   const traces = seeds.map((seed) => drawTrace(task.model, length, seed));
@@ -113,4 +109,13 @@ export function simulateCell(task: CellTask): CellResult {
     troubled,
     keysMovedRatio: isSteady && keys.length > 0 ? keysMoved(pool, [...new Set(keys)], tables) : null,
   };
+}
+
+export function simulateRow({ candidate, ...task }: RowTask): Row {
+  const results = byScenario((scenario) => simulateCell({ ...task, strategy: candidate.strategy, scenario }));
+  const cells = byScenario((scenario) => {
+    const { runs, troubled } = results[scenario];
+    return cellOf({ ...task.model, troubled }, scenario, runs);
+  });
+  return { ...candidate, ...cells, keysMovedRatio: results.steady.keysMovedRatio };
 }

@@ -2,9 +2,9 @@
 import type { Scenario } from './model.ts';
 
 export const WHEN: Record<Scenario, string> = {
-  steady: 'in the steady state',
+  steady: 'with all backends healthy',
   slow: 'with one slow backend',
-  dead: 'with one dead backend',
+  dead: 'with one backend down',
 };
 
 /** Three significant digits, or all digits before the point. */

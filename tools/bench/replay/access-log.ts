@@ -1,7 +1,6 @@
 // Reads access logs: the common log format, HAProxy's, JSON objects (one per line or in a list), or the W3C's format,
 // as the server wrote them or wrapped by syslog or a container. Each line may have a different format.
 import { visit } from 'jsonc-parser';
-import type { Fields } from '../../../core/http/fields.ts';
 import { parseTarget, type Target } from '../../../core/http/url/target.ts';
 import { targetProblem } from '../../../core/http/url/target-messages.ts';
 import { InputError } from '../support/input-error.ts';
@@ -9,27 +8,15 @@ import { ofCommon } from './common-log.ts';
 import { ofHaproxy } from './haproxy-log.ts';
 import { ofJsonText, ofObject } from './json-log.ts';
 import { unwrapped } from './log-wrappers.ts';
-import type { OwnLine, RawRequest, ReadLine, Scheme } from './raw-request.ts';
+import type { RawRequest, ReadLine, Scheme } from './raw-request.ts';
 import { W3C_FIELDS, w3cReader } from './w3c-log.ts';
 
-export interface LoggedRequest {
+export interface LoggedRequest extends Omit<RawRequest, 'url' | 'host' | 'scheme'> {
   readonly line: number;
-  /** An empty text if unknown. */
-  readonly clientIp: string;
-  readonly method: string;
   readonly target: Target;
-  /** 0 if unknown. */
-  readonly status: number;
-  /** The size of the response's body; 0 if unknown. */
-  readonly bytes: number;
-  /** The header fields that the log contains. */
-  readonly fields: Fields;
-  /** Epoch ms; null if unknown. */
-  readonly at: number | null;
   /** False if `target` has the default. */
   readonly hasHost: boolean;
   readonly hasScheme: boolean;
-  readonly own?: OwnLine;
 }
 
 /** An entry of the log that an edge would not accept as a request. */

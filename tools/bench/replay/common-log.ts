@@ -1,11 +1,16 @@
 // Parses a line of the common or combined log format, possibly with the virtual host or a list of addresses in front.
 import { parseIp, withoutPort } from '../../../core/http/ip.ts';
+import { durationIn } from './log-duration.ts';
 import { timeOf } from './log-time.ts';
 import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
 
 /** who [time] "request" status bytes, and in the combined format also "referer" "agent". */
 const LINE =
   /^(.*?) ?\[([^\][]{0,64})\] "((?:[^"\\]|\\.)*)" (\d{3}|-) (\d+|-)(?: "((?:[^"\\]|\\.)*)" "((?:[^"\\]|\\.)*)")?/;
+/** Durations without a name, after those fields: of HAProxy, of Traefik, and nginx's unless no upstream time follows. */
+const UNNAMED =
+  /^ \d+ \d+ (?:"[^"]*" ){3}(?:-?\d+ ){3}(?<Tr>\d+) |[^-]" (?<request_duration_in_ms>\d+)ms$| "?(?<request_time>\d{1,5}\.\d{3})"?(?: (?!"?-)|$)/;
+const NAMED = /\b(\w+)="?([^\s"]*)/g;
 const HOST = /^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$/;
 
 export function ofCommon(line: string): ReadLine {
@@ -17,6 +22,8 @@ export function ofCommon(line: string): ReadLine {
   const fields = Object.entries({ referer, 'user-agent': agent }).filter(
     ([, value]) => value !== '-' && value !== '',
   );
+  const rest = line.slice(match[0].length);
+  const named = Object.fromEntries(Array.from(rest.matchAll(NAMED), ([, name, value]) => [name, value]));
   return {
     ...whoIn(front),
     scheme: null,
@@ -26,6 +33,7 @@ export function ofCommon(line: string): ReadLine {
     status: Number(status) || 0,
     bytes: Number(bytes) || 0,
     fields: fields.map(([name, value]) => [name, unescaped(value)]),
+    duration: durationIn({ ...UNNAMED.exec(rest)?.groups, ...named }, Number(bytes)),
   };
 }
 

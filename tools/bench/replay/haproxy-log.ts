@@ -1,6 +1,7 @@
 // Parses a line of HAProxy's HTTP log (`option httplog` or `httpslog`; section 8.2.3 of its configuration manual).
 // Captured headers are ignored, because the log does not name them.
 import { parseIp } from '../../../core/http/ip.ts';
+import { durationIn } from './log-duration.ts';
 import { timeOf } from './log-time.ts';
 import { ofBytes, REQUEST_LINE, type ReadLine } from './raw-request.ts';
 
@@ -11,7 +12,7 @@ const START = String.raw`^(\S+):\d+ \[(\d\d/\w{3}/\d{4}:\d\d:\d\d:\d\d)\.(\d{3})
  * "request". A line that is cut at HAProxy's limit, 1,024 bytes by default, lacks the closing quote.
  */
 const REQUEST = new RegExp(
-  String.raw`${START}(\S+) \S+ (?:[+-]?\d+/){4}[+-]?\d+ (-1|\d+) \+?(\d+) \S+ \S+ \S{4} [\d/+]+ [\d/]+ (?:\{[^}]*\} ){0,2}"([^"]*)`,
+  String.raw`${START}(\S+) \S+ (?:[+-]?\d+/){3}([+-]?\d+)/[+-]?\d+ (-1|\d+) \+?(\d+) \S+ \S+ \S{4} [\d/+]+ [\d/]+ (?:\{[^}]*\} ){0,2}"([^"]*)`,
 );
 /** The same log gets failed handshakes, changes of state and, in a container, the messages of the process. */
 const OTHER_EVENT = new RegExp(
@@ -22,7 +23,7 @@ const OTHER_EVENT = new RegExp(
 export function ofHaproxy(line: string): ReadLine | undefined {
   const match = REQUEST.exec(line);
   if (!match) return OTHER_EVENT.test(line) ? null : undefined;
-  const [, client = '', time = '', ms = '', frontend = '', status = '', bytes = '', request = ''] = match;
+  const [, client = '', time = '', ms = '', frontend = '', Tr, status = '', bytes = '', request = ''] = match;
   const parts = REQUEST_LINE.exec(request.replace(/ (?:H[TP/\d.]*)?$/, ''));
   if (!parts) return null;
   // The time is local and has no zone. Only the differences between times matter to a replay.
@@ -40,6 +41,7 @@ export function ofHaproxy(line: string): ReadLine | undefined {
     // HAProxy counts the headers too.
     bytes: Number(bytes),
     fields: [],
+    duration: durationIn({ Tr }, Number(bytes)),
   };
 }
 

@@ -2,6 +2,7 @@
 import { isJsonObject } from '../../../core/config/values/json.ts';
 import type { Fields } from '../../../core/http/fields.ts';
 import { withoutPort } from '../../../core/http/ip.ts';
+import { durationIn } from './log-duration.ts';
 import { timeOf } from './log-time.ts';
 import { innerLine } from './log-wrappers.ts';
 import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
@@ -88,6 +89,9 @@ export function ofObject(given: unknown, readInner: (line: string) => ReadLine):
   if (fields === null) return 'has "headers" that are not an object of texts';
   const agent = get(NAMES.userAgent);
   const scheme = get(NAMES.scheme).toLowerCase();
+  // Other programs log a `duration` in other units than Caddy does, and that of an event stream is the client's choice.
+  const isTimed =
+    isJsonObject(value.resp_headers) && !/event-stream/.test(`${value.resp_headers['Content-Type']}`);
   return {
     clientIp: withoutPort(get(NAMES.clientIp).replace(/,.*/, '')),
     host: get(NAMES.host),
@@ -99,9 +103,14 @@ export function ofObject(given: unknown, readInner: (line: string) => ReadLine):
     bytes,
     fields: agent === '' ? fields : [...fields, ['user-agent', agent]],
     at: timeOf(get(NAMES.time)),
+    duration: durationIn(isTimed ? value : { ...value, duration: undefined }, bytes),
     ...('requestId' in value &&
       'attempts' in value && {
-        own: { cache: get(['cache']), sampleRatio: Number(get(['sampleRatio']) || 1) },
+        own: {
+          cache: get(['cache']),
+          backend: get(['backend']),
+          sampleRatio: Number(get(['sampleRatio']) || 1),
+        },
       }),
   };
 }

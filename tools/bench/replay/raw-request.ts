@@ -1,5 +1,6 @@
 // A request as a log describes it, before its URL is parsed, and the escapes that servers use in fields.
 import type { Fields } from '../../../core/http/fields.ts';
+import type { Duration } from './log-duration.ts';
 
 export type Scheme = 'http' | 'https';
 
@@ -13,11 +14,15 @@ export interface RawRequest {
   readonly method: string;
   /** Absolute, or beginning with "/". */
   readonly url: string;
+  /** 0 if unknown. */
   readonly status: number;
+  /** The size of the response's body; 0 if unknown. */
   readonly bytes: number;
+  /** The header fields that the log contains. */
   readonly fields: Fields;
   /** In milliseconds since the epoch; null if the log does not have it. */
   readonly at: number | null;
+  readonly duration: Duration | null;
   readonly own?: OwnLine;
 }
 
@@ -25,6 +30,7 @@ export interface RawRequest {
 export interface OwnLine {
   /** The outcome: "hit", "uri-miss", … or "none". */
   readonly cache: string;
+  readonly backend: string;
   readonly sampleRatio: number;
 }
 

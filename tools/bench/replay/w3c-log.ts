@@ -1,5 +1,6 @@
 // Reads the W3C extended log format, whose "#Fields:" line names the columns. CloudFront and IIS write it.
 import { decodedOnce } from '../../../core/http/named-values.ts';
+import { durationIn } from './log-duration.ts';
 import { timeOf } from './log-time.ts';
 import type { ReadLine } from './raw-request.ts';
 
@@ -11,15 +12,19 @@ export function w3cReader(header: string): (line: string) => ReadLine {
   return (line) => {
     const values = line.split(line.includes('\t') ? '\t' : ' ');
     if (values.length !== names.length) return `has ${values.length} values for ${names.length} columns`;
+    const named = Object.fromEntries(names.map((name, i) => [name, values[i]]));
     /** The value of the first column that has one. */
     const get = (...columns: string[]): string =>
-      columns.map((column) => values[names.indexOf(column)]).find((value) => value && value !== '-') ?? '';
+      columns.map((column) => named[column]).find((value) => value && value !== '-') ?? '';
     const path = get('cs-uri-stem', 'cs-uri');
     if (path === '') return 'has no "cs-uri-stem"';
     const query = get('cs-uri-query');
     const protocol = get('cs-protocol').toLowerCase();
     const port = get('s-port');
     const agent = decodedOnce(get('cs(user-agent)').replaceAll('+', ' '));
+    const bytes = Number(get('sc-content-len', 'sc-bytes')) || 0;
+    // IIS writes whole milliseconds, where the format has seconds.
+    if (/^\d+$/.test(get('time-taken'))) named['time-taken'] += 'e-3';
     return {
       clientIp: get('c-ip'),
       host: get('x-host-header', 'cs-host', 'cs(host)'),
@@ -33,7 +38,8 @@ export function w3cReader(header: string): (line: string) => ReadLine {
       method: get('cs-method') || 'GET',
       url: query === '' ? path : `${path}?${query}`,
       status: Number(get('sc-status')) || 0,
-      bytes: Number(get('sc-content-len', 'sc-bytes')) || 0,
+      bytes,
+      duration: durationIn(named, bytes),
       fields: agent === '' ? [] : [['user-agent', agent]],
     };
   };

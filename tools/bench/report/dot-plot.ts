@@ -15,7 +15,8 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
   const labels = rows.map(({ label }) => linesOf(label, Math.floor(LABEL_WIDTH / CHARACTER)));
   const longest = Math.max(0, ...labels.flat().map((part) => part.length));
   const left = 14 + CHARACTER * longest;
-  const right = WIDTH - 20;
+  const beyond = axis.mark?.value === Number.POSITIVE_INFINITY ? axis.mark : null;
+  const right = WIDTH - Math.max(20, CHARACTER * (beyond?.label.length ?? 0));
   const names = series.length > 1 ? legend(series, 12) : { svg: '', height: 0 };
   const top = names.height + (axis.mark ? 30 : 12);
   const heights = labels.map((parts) => ROW + LINE * (parts.length - 1));
@@ -23,19 +24,22 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
   const bottom = ends.at(-1) ?? top;
   const values = rows.flatMap((row) => row.values.filter((value) => value !== null));
   const scale = scaleOf(axis, values, left + 10, right);
-  const isDrawn = (value: number) => Number.isFinite(value) && (axis.scale === 'linear' || value > 0);
+  const isDrawn = (value: number) =>
+    value === beyond?.value || (Number.isFinite(value) && (axis.scale === 'linear' || value > 0));
 
   const drawn = rows.map((row, i) => {
     const y = (ends[i] ?? top) - (heights[i] ?? ROW) / 2;
     const parts = labels[i] ?? [];
     const firstY = y + 4 - (LINE * (parts.length - 1)) / 2;
     const known = row.values.flatMap((value, k) => (value !== null && isDrawn(value) ? [{ value, k }] : []));
-    const positions = known.map(({ value }) => scale.at(value));
+    const positions = known.map(({ value, k }) =>
+      value === beyond?.value ? right + LINE * (k + 1) : scale.at(value),
+    );
     const span = known.length > 1 ? line(Math.min(...positions), y, Math.max(...positions), y, 'span') : '';
-    const dots = known.map(({ value, k }) => {
+    const dots = known.map(({ value, k }, n) => {
       const isBound = row.areLowerBounds?.[k] === true;
-      const name = `${row.label}, ${series[k] ?? ''}: ${isBound ? '≥ ' : ''}${tickText(value)}`;
-      return dot(scale.at(value), y, k, name, isBound);
+      const figure = value === beyond?.value ? beyond.label : `${isBound ? '≥ ' : ''}${tickText(value)}`;
+      return dot(positions[n] as number, y, k, `${row.label}, ${series[k] ?? ''}: ${figure}`, isBound);
     });
     // The first series is drawn on top, because it is the one that readers look for.
     return (

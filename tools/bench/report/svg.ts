@@ -52,7 +52,7 @@ export function axisBelow(
   });
   if (axis.mark) {
     const x = scale.at(axis.mark.value);
-    const anchor = x > (left + right) / 2 ? 'end' : 'start';
+    const anchor = x > (left + right) / 2 && Number.isFinite(axis.mark.value) ? 'end' : 'start';
     parts.push(line(x, top - 4, x, bottom, 'mark'));
     parts.push(text(x, top - 8, axis.mark.label, anchor, 'mark-label'));
   }

@@ -9,6 +9,7 @@ import { buildModel, poolNameIn } from '../../../../tools/bench/choose/build-mod
 import { candidatesFor } from '../../../../tools/bench/choose/candidates.ts';
 import { type Cell, cellOf, estimate } from '../../../../tools/bench/choose/cell.ts';
 import { addChooseOptions, type ChooseFlags } from '../../../../tools/bench/choose/choose-options.ts';
+import { choosePlots } from '../../../../tools/bench/choose/choose-plots.ts';
 import { livePool } from '../../../../tools/bench/choose/live-pool.ts';
 import { repeatsOf } from '../../../../tools/bench/choose/live-run.ts';
 import { readTraffic } from '../../../../tools/bench/choose/logged-traffic.ts';
@@ -18,6 +19,9 @@ import { type Row, recommend } from '../../../../tools/bench/choose/recommend.ts
 import { ofMeanAndP99, ofP50AndP99, quantileMs } from '../../../../tools/bench/choose/service-time.ts';
 import { simulateCell } from '../../../../tools/bench/choose/simulate-pool.ts';
 import { drawTrace } from '../../../../tools/bench/choose/trace.ts';
+import { dotPlotSvg } from '../../../../tools/bench/report/dot-plot.ts';
+import type { DotPlot } from '../../../../tools/bench/report/plot.ts';
+import { WIDTH } from '../../../../tools/bench/report/svg.ts';
 
 const backends = (count: number, own: (i: number) => object = () => ({})) =>
   Array.from({ length: count }, (_, i) => ({ id: `b${i}`, url: `http://b${i}.invalid`, ...own(i) }));
@@ -304,6 +308,61 @@ describe('an access log', () => {
     expect([read(own(1)).rate, read(own(0.1)).rate]).toEqual([1, 10]);
   });
 
+  const timed = (count: number, own: (i: number) => object) =>
+    Array.from({ length: count }, (_, i) =>
+      JSON.stringify({
+        url: '/a',
+        time: new Date(i * 10),
+        status: 200,
+        requestId: '',
+        attempts: 1,
+        ...own(i),
+      }),
+    );
+  const meansOf = (lines: string[], flags: ChooseFlags = {}) =>
+    buildModel(config, 'web', flags, read(lines), null).model.servers.map(({ meanMs }) => meanMs);
+
+  it('supplies the service times, and a concurrency that serves its load', () => {
+    const log = read(timed(1_000, (i) => ({ durationMs: i % 50 === 0 ? 2_460 : 460 })));
+    const { model, sources, notes } = buildModel(config, 'web', {}, log, null);
+    expect(sources).toMatchObject({ service: 'log', serviceP99: 'log' });
+    expect(notes.join()).toContain('durationMs');
+    for (const server of model.servers)
+      expect([server.meanMs, quantileMs(server, 0.99)]).toEqual([500, expect.closeTo(2_460, 1)]);
+    expect(model.rate / capacityOf(model, 'steady')).toBeCloseTo(0.6, 1);
+  });
+
+  it.each([
+    [{}, 300],
+    [{ status: 404 }, 300],
+    [{ cache: 'hit' }, 500],
+    [{ status: 101 }, 500],
+    [{ status: 499 }, 500],
+    [{ status: 502 }, 500],
+    [{ url: '/api/x' }, 500],
+    [{ durationMs: 600_000 }, 500],
+  ])('with a second request of 100 ms and %j has a service time of %i ms', (own, ms) => {
+    const lines = timed(2, (i) => (i === 0 ? { durationMs: 500 } : { durationMs: 100, ...own }));
+    expect(meansOf(lines)).toEqual([ms, ms]);
+  });
+
+  it('gives backends their own service times, unless chance explains the difference', () => {
+    const slower = (count: number, byMs: number) =>
+      meansOf(
+        timed(count, (i) => ({ backend: `b${i % 2}`, durationMs: (i % 4 < 2 ? 100 : 300) + (i % 2) * byMs })),
+      );
+    expect(slower(400, 400)).toEqual([200, 600]);
+    expect(slower(400, 10)).toEqual([205, 205]);
+    expect(slower(40, 400)).toEqual([400, 400]);
+  });
+
+  it('yields to service times that are given, and may have none', () => {
+    const lines = timed(10, () => ({ durationMs: 500 }));
+    expect(meansOf(lines, { serviceMs: all(20) })).toEqual([20, 20]);
+    expect(meansOf(lines, { serviceMs: new Map([['b1', 20]]) })).toEqual([500, 20]);
+    expect(buildModel(config, 'web', {}, read([line(0, '/a')]), null).sources.service).toBe('assumed');
+  });
+
   it('names a peak that its mean rate hides', () => {
     const busy = Array.from({ length: 4_620 }, (_, i) => line(Math.floor(i / 77), '/a'));
     const withPeak = (lines: string[]) => read(lines).notes.filter((note) => /\b77\b/.test(note));
@@ -368,6 +427,24 @@ describe('the recommendation', () => {
     );
     return recommend(model, rows, strategy.type === 'maglev');
   }
+
+  it('is not contradicted by the plot, which draws overloads and failures beyond every latency', () => {
+    const slow = { good: cell(times(9)), overloaded: OVERLOADED, failing: cell(CALM, { failureRatio: 0.3 }) };
+    const rows = Object.entries(slow).map(([name, own]) => ({
+      name,
+      steady: cell(CALM),
+      slow: own,
+      dead: cell(CALM),
+    }));
+    const svg = dotPlotSvg(choosePlots({ rows, live: null } as never)[0] as DotPlot);
+    const xOf = (name: string) =>
+      Number(new RegExp(`translate\\((\\S+) [^<]*<title>${name}, [^<]*slow`).exec(svg)?.[1]);
+    const lineX = Number(/<line x1="([\d.]+)"[^>]*class="mark"/.exec(svg)?.[1]);
+    expect(xOf('good')).toBeLessThan(lineX);
+    expect(xOf('overloaded')).toBeGreaterThan(lineX);
+    expect(xOf('overloaded')).toBeLessThan(WIDTH);
+    expect(xOf('failing')).toBe(xOf('overloaded'));
+  });
 
   it('changes for a gain that every replication shows, although they differ more among themselves', () => {
     expect(decide({ 'peak-ewma': cell(times(0.9)) })).toMatchObject({
