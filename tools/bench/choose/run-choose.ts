@@ -18,13 +18,13 @@ import { InputError } from '../support/input-error.ts';
 import { buildModel, type DescribedModel, poolNameIn } from './build-model.ts';
 import { type Candidate, candidatesFor, hashes } from './candidates.ts';
 import type { ChooseFlags } from './choose-options.ts';
+import type { RowTask } from './choose-thread.ts';
 import type { LiveOptions, LiveResult } from './live-run.ts';
 import { type LogReading, readTraffic } from './logged-traffic.ts';
 import { type MeasuredPool, measurePool } from './measured-pool.ts';
 import { byScenario, capacityOf, inServiceOf, type Model, SCENARIOS, type Scenario } from './model.ts';
 import { type Recommendation, type Row, recommend } from './recommend.ts';
 import { quantileMs } from './service-time.ts';
-import type { RowTask } from './simulate-pool.ts';
 import type { RunLength } from './trace.ts';
 
 export interface ChooseReport {

@@ -1,13 +1,11 @@
-// Simulates a pool under one strategy as a single run over a trace, as a cell's replications, or as a table row.
+// Simulates a pool under one strategy in one scenario: a single run over a trace, or a cell's replications.
 import type { Pool, Strategy } from '../../../core/config/schema/schema.ts';
 import { seededRandom } from '../../../core/random.ts';
-import { type Candidate, hashes } from './candidates.ts';
-import { cellOf } from './cell.ts';
+import { hashes } from './candidates.ts';
 import { Isolates } from './isolates.ts';
 import { hottestOf, keysMoved } from './key-owners.ts';
-import { byScenario, type Model, type Scenario } from './model.ts';
+import type { Model, Scenario } from './model.ts';
 import { Origins } from './origins.ts';
-import type { Row } from './recommend.ts';
 import { SimulatedRequest, type World } from './simulated-request.ts';
 import { Timeline } from './timeline.ts';
 import { drawTrace, type RunLength, type Trace } from './trace.ts';
@@ -27,8 +25,7 @@ export interface Setting {
   readonly scenario: Scenario;
 }
 
-export interface RowTask {
-  readonly candidate: Candidate;
+export interface Workload {
   readonly model: Model;
   readonly length: RunLength;
   /** One for each replication. */
@@ -95,7 +92,7 @@ export function simulateRun(model: Model, { strategy, scenario }: Setting, trace
 }
 
 /** `troubled` is the index of the backend that was slow or dead. Keys are moved only in the steady state. */
-export function simulateCell(task: Setting & Omit<RowTask, 'candidate'>) {
+export function simulateCell(task: Setting & Workload) {
   const { length, seeds, strategy, scenario } = task;
   const pool = poolWith(task.model.pool, strategy);
   const traces = seeds.map((seed) => drawTrace(task.model, length, seed));
@@ -109,13 +106,4 @@ export function simulateCell(task: Setting & Omit<RowTask, 'candidate'>) {
     troubled,
     keysMovedRatio: isSteady && keys.length > 0 ? keysMoved(pool, [...new Set(keys)], tables) : null,
   };
-}
-
-export function simulateRow({ candidate, ...task }: RowTask): Row {
-  const results = byScenario((scenario) => simulateCell({ ...task, strategy: candidate.strategy, scenario }));
-  const cells = byScenario((scenario) => {
-    const { runs, troubled } = results[scenario];
-    return cellOf({ ...task.model, troubled }, scenario, runs);
-  });
-  return { ...candidate, ...cells, keysMovedRatio: results.steady.keysMovedRatio };
 }
