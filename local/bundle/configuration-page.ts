@@ -1,6 +1,7 @@
 // Generates the field tables of docs/reference/configuration.md from the configuration's JSON Schema, for
 // `npm run docs`. An object with several fields has a section of its own, down to the second level; deeper fields are
 // rows of that section, named by path.
+import { REGION_HOSTING_NOTE, REGIONS } from '../../core/config/values/regions.ts';
 import { withReferenceLinks } from './reference-links.ts';
 
 export interface SchemaNode {
@@ -23,6 +24,9 @@ export interface SchemaNode {
 export const MARK =
   '<!-- From here on `npm run docs` writes this page, from the descriptions in core/config. -->';
 const SECTION_DEPTH_MAX = 2;
+/** An editor shows a description by itself, so it repeats what the page says once, before the tables. */
+const SAID_ONCE =
+  /,? in (milli)?seconds| (`\*` matches any characters|Behind a trusted proxy, [\w ]+|(A value|It) may be a \[secret\]\S+)\./g;
 
 /** `page` with new tables behind its `MARK`; what stands before the mark is written by hand. */
 export function withFieldTables(page: string, schema: SchemaNode): string {
@@ -37,17 +41,13 @@ function sectionsOf(node: SchemaNode, path: string, depth: number, about = ''): 
   const below: string[] = [];
   for (const field of fieldsOf(node)) {
     const inner = objectIn(field.node);
-    const forms = formsOf(field.node);
-    if (forms.length > 0 && depth < SECTION_DEPTH_MAX) {
-      below.push(
-        `${'#'.repeat(depth + 2)} \`${joined(path, field.name)}\``,
-        meaningOf(field.node),
-        ...forms.map(tableOf),
-      );
+    if (field.node.oneOf && depth < SECTION_DEPTH_MAX) {
+      const head = `${'#'.repeat(depth + 2)} \`${joined(path, field.name)}\``;
+      below.push(head, meaningOf(field.node), tableOf(rowsOfForms(field.node.oneOf)));
     } else if (inner && depth < SECTION_DEPTH_MAX && fieldsOf(inner.node).length > 1) {
       const innerPath = joined(path, field.name + inner.suffix);
       below.push(...sectionsOf(inner.node, innerPath, depth + 1, meaningOf(field.node)));
-    } else rows.push(...rowsOf(field));
+    } else rows.push(...rowsOf(field, node));
   }
   const table = tableOf(rows);
   const head = path === '' ? '## General' : `${'#'.repeat(depth + 1)} \`${path}\``;
@@ -58,9 +58,18 @@ function sectionsOf(node: SchemaNode, path: string, depth: number, about = ''): 
 const tableOf = (rows: readonly string[]) =>
   ['| field | type | default | meaning |', '|---|---|---|---|', ...rows].join('\n');
 
-/** The rows of each form of an object whose `type` decides which fields it has. */
-const formsOf = ({ oneOf = [] }: SchemaNode): string[][] =>
-  oneOf.map((form) => fieldsOf(form).flatMap(rowsOf));
+/** The rows of an object whose `type` decides which fields it has. Each names its types, unless all have it. */
+function rowsOfForms(forms: readonly SchemaNode[]): string[] {
+  const rowsOfForm = (form: SchemaNode) => fieldsOf(form).flatMap((field) => rowsOf(field, form));
+  return [...new Set(forms.flatMap(rowsOfForm))].map((row) => {
+    const types = forms
+      .filter((form) => rowsOfForm(form).includes(row))
+      .map(({ properties }) => typeOf(properties?.type ?? {}));
+    return row.startsWith('| `type`') || types.length === forms.length
+      ? row
+      : row.replace('` |', `\` (${types.join(', ')}) |`);
+  });
+}
 
 interface Field {
   readonly name: string;
@@ -86,23 +95,29 @@ function objectIn(node: SchemaNode): { readonly node: SchemaNode; readonly suffi
 }
 
 /** A row for the field, or for each field of the object in it. */
-function rowsOf({ name, node, isRequired }: Field): string[] {
+function rowsOf({ name, node, isRequired }: Field, parent: SchemaNode): string[] {
   const inner = objectIn(node);
   const meaning = meaningOf(node);
-  const own = `| \`${name}\` | ${typeOf(node)} | ${defaultOf(node, isRequired)} | ${inTable(meaning)} |`;
-  if (!inner) return [own];
+  const row = (text: string) =>
+    `| \`${name}\` | ${typeOf(node)} | ${defaultOf(node, isRequired)} | ${inTable(text)} |`;
+  if (!inner) return [row(meaning)];
   const fields = fieldsOf(inner.node);
+  // Items that repeat fields of the parent need no rows of their own.
+  if (node.items && fields.every((field) => parent.properties?.[field.name]))
+    return [row(`${meaning} Each is ${typeOf(inner.node)}. ${meaningOf(inner.node)}`)];
   const within = fields.flatMap((field) =>
-    rowsOf({ ...field, name: joined(name + inner.suffix, field.name) }),
+    rowsOf({ ...field, name: joined(name + inner.suffix, field.name) }, inner.node),
   );
-  return meaning === '' ? within : [own, ...within];
+  return meaning === '' ? within : [row(meaning), ...within];
 }
 
 const inTable = (text: string) => text.replaceAll('|', '\\|');
 
 /** Items are described where the list itself is not. */
 const meaningOf = ({ description, items }: SchemaNode): string =>
-  description ?? (items?.properties ? '' : (items?.description ?? ''));
+  (description ?? (items?.properties ? '' : (items?.description ?? '')))
+    .replace(SAID_ONCE, '')
+    .replace(` ${REGION_HOSTING_NOTE}`, '');
 
 function defaultOf(node: SchemaNode, isRequired: boolean): string {
   if (isRequired) return 'required';
@@ -112,6 +127,7 @@ function defaultOf(node: SchemaNode, isRequired: boolean): string {
 }
 
 function typeOf(node: SchemaNode): string {
+  if (String(node.enum) === String(REGIONS)) return 'region';
   if (node.enum) return node.enum.map((value) => `\`${value}\``).join(', ');
   if (node.const !== undefined) return `\`${node.const}\``;
   if (node.anyOf) return node.anyOf.map(typeOf).join(', or ');

@@ -11,10 +11,9 @@ export const affinitySchema = z.strictObject({
     .enum(['none', 'cookie'])
     .default('none')
     .describe(
-      '`cookie`: sticky sessions, by a signed cookie. Requires the secret ' +
-        '`ROUNDEL_AFFINITY_SECRET`; without it the configuration is rejected. Responses that set ' +
-        'the cookie are marked `private`. Cached responses never set it, and backends do not ' +
-        'receive it.',
+      '`cookie`: sticky sessions, by a signed cookie. Requires the secret `ROUNDEL_AFFINITY_SECRET`. ' +
+        'Responses that set the cookie are marked `private`. Cached responses never set it, and backends do ' +
+        'not receive it.',
     ),
   name: checkedString(
     cookieNameProblem,
@@ -28,7 +27,8 @@ export const affinitySchema = z.strictObject({
     .regex(/^(?:[Ll]ax|[Ss]trict|[Nn]one)$/, 'must be "Lax", "Strict" or "None"')
     .optional()
     .describe(
-      '`SameSite` of the cookie: `Lax` (the default), `Strict`, or `None` for pages that other sites embed or call. With `None` the cookie is always `Secure`, so it needs https.',
+      '`SameSite` of the cookie: `Lax` (the default), `Strict`, or `None` for pages that other sites ' +
+        'embed or call. `None` needs https.',
     ),
   domain: z
     .string()

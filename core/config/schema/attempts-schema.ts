@@ -36,10 +36,10 @@ export const timeoutsSchema = z.strictObject({
   idleMs: integer(0, 3_600_000)
     .default(TIMEOUTS_DEFAULT.idleMs)
     .describe(
-      'Idle timeout in milliseconds between two chunks of a request or response body. A whole body may ' +
-        'take any time. A download whose client reads nothing is aborted after up to 16 times as long, ' +
-        'since socket buffers hide slow progress. 0: response bodies that are not cached have no limit and ' +
-        '[cost less CPU](reference/load-balancing.md#timeouts); all other transfers keep the default.',
+      'Idle timeout in milliseconds between two chunks of a request or response body. A download whose ' +
+        'client reads nothing is aborted after up to 16 times as long. 0: response bodies that are not ' +
+        'cached have no limit and [cost less CPU](reference/load-balancing.md#timeouts); all other ' +
+        'transfers keep the default.',
     ),
 });
 
@@ -58,7 +58,10 @@ export const retrySchema = z
       .max(RETRY_ON.length)
       .default(['connect-failure'])
       .describe(
-        'Which failures are retried. `connect-failure`: the connection failed, the backend did not speak HTTP, or it closed the connection before the first byte of a short body. `gateway-error`: status 502, 503 or 504. `timeout`: no response headers within the limits of `timeouts`, or no first byte of a short body within `idleMs`.',
+        'The failures to retry. `connect-failure`: the connection failed, the backend did not speak HTTP, ' +
+          'or it closed the connection before the first byte of a short body. `gateway-error`: status 502, ' +
+          '503 or 504. `timeout`: no response headers within the limits of `timeouts`, or no first byte of a ' +
+          'short body within `idleMs`.',
       ),
     statuses: z
       .array(integer(400, 599))
@@ -68,14 +71,14 @@ export const retrySchema = z
     bodyBytesMax: integer(0, 1_048_576)
       .default(65_536)
       .describe(
-        'Request bodies up to this many bytes are buffered before the first attempt, so that they can be ' +
-          'retried. A request with a larger body, or one of unknown length, is sent only once.',
+        'Request bodies up to this many bytes are buffered for retries. A larger one, or one of unknown ' +
+          'length, is sent only once.',
       ),
     backoffMs: pauseMs
       .default(BACKOFF_DEFAULT.backoffMs)
       .describe(
-        'Base of the exponential backoff in milliseconds: the maximum delay before the first retry, doubled for ' +
-          'each further retry. The actual delay is random between 0 and that maximum (full jitter).',
+        'Base of the exponential backoff in milliseconds: the maximum delay before the first retry, doubled ' +
+          'for each further retry. The delay has full jitter.',
       ),
     backoffMaxMs: pauseMs.default(BACKOFF_DEFAULT.backoffMaxMs).describe('Maximum backoff in milliseconds.'),
     retryAfterMaxMs: integer(0, 3_600_000)
@@ -85,9 +88,8 @@ export const retrySchema = z
       ),
   })
   .describe(
-    'Retry policy. A request that may have reached a backend is retried only if ' +
-      'its method is idempotent or it has an `Idempotency-Key`. A request that is ' +
-      'known not to have been sent is retried whatever its method.',
+    'Retry policy. A request that may have reached a backend is retried only if its method is ' +
+      'idempotent or it has an `Idempotency-Key`. An unsent request is retried whatever its method.',
   );
 
 export const retryBudgetSchema = z
@@ -144,15 +146,10 @@ export const circuitBreakerSchema = z
     windowMs: integer(100, 3_600_000)
       .default(10_000)
       .describe('Length of the sliding window in milliseconds.'),
-    openMs: integer(1, 3_600_000)
-      .default(5_000)
-      .describe('Milliseconds for which the circuit stays open, and the backend gets no requests.'),
+    openMs: integer(1, 3_600_000).default(5_000).describe('How long the circuit stays open.'),
     halfOpenMax: integer(1, 1_000)
       .default(3)
-      .describe(
-        'Trial requests in the half-open state, after `openMs`. If all ' +
-          'succeed, the circuit closes; if one fails, it opens again.',
-      ),
+      .describe('Trial requests in the half-open state, after `openMs`. The circuit closes if all succeed.'),
   })
   .describe(
     'Circuit breaker: stops sending requests to a backend when too many of them fail. Each isolate has its own.',

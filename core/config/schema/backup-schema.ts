@@ -14,5 +14,6 @@ export const backupSchema = z
   })
   .meta({
     description:
-      'Exports all key-value data and the configuration on a schedule: to the R2 binding `ROUNDEL_BACKUPS`, or locally to `--backups FOLDER`. Without it there are no scheduled backups.',
+      'Exports all key-value data and the configuration on a schedule: to the R2 binding ' +
+      '`ROUNDEL_BACKUPS`, or locally to `--backups FOLDER`.',
   });

@@ -37,17 +37,15 @@ export const cacheSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Cache a response only on the second request for its URL. Cheaper if crawlers request ' +
-        'many URLs that nobody else does; each URL costs one more origin request. A shard remembers ' +
-        'first requests only in memory, and forgets them when it restarts or has been idle for ten ' +
-        'seconds. `Roundel-Warm: 1` in a request overrides this field.',
+      'Cache a response only on the second request for its URL. A shard forgets first requests when it ' +
+        'restarts or has been idle for ten seconds. `Roundel-Warm: 1` in a request overrides this field.',
     ),
   heuristics: z
     .boolean()
     .default(true)
     .describe(
-      'Heuristic freshness: if a response has `Last-Modified` but no explicit TTL, cache it ' +
-        'for a tenth of the time since then, at most a day; errors for at most 5 s.',
+      'Without an explicit TTL, cache a response for a tenth of the time since its `Last-Modified`, at ' +
+        'most a day; errors for at most 5 s.',
     ),
   defaultTtlSeconds: seconds
     .default(0)
@@ -59,8 +57,8 @@ export const cacheSchema = z.strictObject({
     .record(checkedString(rules.finalStatusProblem, 'A final status.'), seconds)
     .default({})
     .describe(
-      'TTL in seconds by status, such as {"404": 10}, for responses without an explicit one. Works for every ' +
-        'final status, including those that are not cacheable by default. 0 = immediately stale.',
+      'TTL in seconds by status, such as {"404": 10}, for responses without an explicit one. Works for ' +
+        'every final status. 0 = immediately stale.',
     ),
   minTtlSeconds: seconds
     .optional()
@@ -134,15 +132,15 @@ export const cacheSchema = z.strictObject({
         .default('all')
         .describe(
           'Query parameters in the cache key: `all`, `none`, {"include": […]} or {"exclude": […]}, with ' +
-            'decoded names. Requests that differ only in other parameters share one response. Backends ' +
-            'always get the whole query. A parameter that contains ";" is always in the key.',
+            'decoded names. Backends always get the whole query. A parameter that contains ";" is always in the ' +
+            'key.',
         ),
       sortQuery: z.boolean().default(false).describe('Ignore the order of parameters with different names.'),
       headers: z
         .array(checkedString(rules.requestHeaderNameProblem, 'Header name.'))
         .max(16)
         .default([])
-        .describe('Request headers in the cache key, even if the response does not list them in `Vary`.'),
+        .describe('Request headers in the cache key, regardless of `Vary`.'),
       cookies: z
         .array(checkedString(rules.cookieNameProblem, 'Cookie name.'))
         .max(16)
@@ -157,11 +155,10 @@ export const cacheSchema = z.strictObject({
   tagsHeader: checkedString(rules.responseHeaderNameProblem, 'Header name.')
     .default('Cache-Tag')
     .describe(
-      'Response header with the cache tags (surrogate keys) for purging, separated by commas or ' +
-        'spaces. The default reads `Roundel-Cache-Tag`, `Cache-Tag`, `Surrogate-Key`, `xkey`, ' +
-        '`Cache-Tags`, `Purge-Cache-Tags`, `X-Cache-Tags`, `X-Drupal-Cache-Tags` and ' +
-        '`X-Magento-Tags`; any other name reads only that header. On Cloudflare use ' +
-        '`Roundel-Cache-Tag`, because Cloudflare removes `Cache-Tag` before Roundel sees it. ' +
+      'Response header with the cache tags (surrogate keys) for purging, separated by commas or spaces. ' +
+        'The default reads `Roundel-Cache-Tag`, `Cache-Tag`, `Surrogate-Key`, `xkey`, `Cache-Tags`, ' +
+        '`Purge-Cache-Tags`, `X-Cache-Tags`, `X-Drupal-Cache-Tags` and `X-Magento-Tags`; any other name ' +
+        'reads only that header. Cloudflare removes `Cache-Tag`, so use `Roundel-Cache-Tag` there. ' +
         'Responses with more than 8,192 tags are not cached. Clients receive the header too.',
     ),
   cacheGroups: z

@@ -51,8 +51,8 @@ export const corsSchema = z
       .describe('How long browsers may cache a preflight response.'),
   })
   .describe(
-    'Cross-origin resource sharing (CORS). The edge responds to preflight requests, before rate limits ' +
-      "and basic auth, and replaces the origin's `Access-Control-*` headers in all responses.",
+    'The edge responds to CORS preflight requests, before rate limits and basic auth, and replaces the ' +
+      "origin's `Access-Control-*` headers in all responses.",
   );
 
 /**

@@ -24,9 +24,7 @@ const headers = z
   .describe(`Request headers. \`Host\` is allowed. A value ${MAY_BE_SECRET}.`);
 const followRedirects = z
   .boolean()
-  .describe(
-    "Follow up to 5 redirects within the backend's own origin. A redirect to another origin fails the check.",
-  );
+  .describe('Follow up to 5 redirects. One to another origin fails the check.');
 
 const expectation = z.strictObject({
   status: z
@@ -56,9 +54,7 @@ export const monitorSchema = z
     expect: expectation.optional(),
     followRedirects: followRedirects.optional(),
   })
-  .describe(
-    'An additional check. Omitted fields are inherited from `health`; `expect` replaces the whole of `health.expect`.',
-  );
+  .describe('Omitted fields are inherited from `health`; `expect` replaces the whole of `health.expect`.');
 
 export const healthSchema = z.strictObject({
   path,
@@ -85,11 +81,7 @@ export const healthSchema = z.strictObject({
     .describe('Unhealthy threshold: consecutive failed checks that mark a backend unhealthy.'),
   expect: expectation.prefault({}),
   followRedirects: followRedirects.default(false),
-  monitors: z
-    .array(monitorSchema)
-    .max(8)
-    .default([])
-    .describe('Additional checks. A backend passes only if `health` itself and all of these pass.'),
+  monitors: z.array(monitorSchema).max(8).default([]).describe('Additional checks, which must all pass too.'),
   fastIntervalMs: integer(50, 3_600_000)
     .optional()
     .describe(
@@ -111,9 +103,9 @@ export const healthSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Skip up to nine consecutive checks of a healthy backend that returned a status below 400 to ' +
-        'a client within the interval. Leave this off if you drain backends by failing their health ' +
-        'check: that would be detected later. Not allowed with several `vantages`.',
+      'Skip up to nine consecutive checks of a healthy backend that returned a status below 400 to a ' +
+        'client within the interval. This delays a drain by a failing health check. Not allowed with ' +
+        'several `vantages`.',
     ),
   initial: z
     .enum(['healthy', 'unhealthy'])

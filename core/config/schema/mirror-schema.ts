@@ -7,14 +7,11 @@ import { decimal } from '../values/ranges.ts';
 export const mirrorSchema = z
   .strictObject({
     pool: poolName.describe('Pool that receives the mirrored requests.'),
-    ratio: decimal(0, 1).default(1).describe('Fraction of requests to mirror, sampled at random.'),
-    unsafeMethods: z
-      .boolean()
-      .default(false)
-      .describe('Also mirror unsafe methods, such as POST, PUT and DELETE.'),
+    ratio: decimal(0, 1).default(1).describe('Fraction of requests to mirror.'),
+    unsafeMethods: z.boolean().default(false).describe('Also mirror unsafe methods, such as POST.'),
   })
   .describe(
-    'Shadow traffic: mirrors requests to another pool, marked `Roundel-Mirror: 1`. Clients do ' +
-      'not wait for the responses, which are discarded. Not mirrored: requests served from the ' +
-      'cache, WebSockets, and requests with a body over 64 KiB or of unknown length.',
+    'Shadow traffic: mirrors requests to another pool, marked `Roundel-Mirror: 1`. The responses are ' +
+      'discarded. Not mirrored: requests served from the cache, WebSockets, and requests with a body over ' +
+      '64 KiB or of unknown length.',
   );

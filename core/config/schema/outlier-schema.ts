@@ -13,9 +13,7 @@ const inARow = integer(0, 1_000_000);
 export const outlierSchema = z.strictObject({
   consecutiveGatewayErrors: inARow
     .default(5)
-    .describe(
-      'Eject a backend after this many consecutive timeouts or responses with status 502, 503 or 504. 0 = off.',
-    ),
+    .describe('Eject a backend after this many consecutive timeouts or statuses 502, 503 or 504. 0 = off.'),
   consecutiveLocalErrors: inARow
     .default(5)
     .describe(
@@ -36,8 +34,8 @@ export const outlierSchema = z.strictObject({
   baseEjectionMs: integer(1, EJECTION_MS_MAX)
     .default(30_000)
     .describe(
-      'Base ejection time in milliseconds. The second ejection lasts twice as ' +
-        'long, the third three times, and so on, with up to 10 % jitter.',
+      'Base ejection time in milliseconds. The nth ejection lasts n times as long, with up to 10 % ' +
+        'jitter.',
     ),
   maxEjectionMs: integer(1, EJECTION_MS_MAX)
     .default(MAX_EJECTION_MS_DEFAULT)

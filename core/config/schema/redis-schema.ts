@@ -9,8 +9,8 @@ export const redisSchema = z.strictObject({
     .record(z.string().regex(NAMESPACE, NAMESPACE_MESSAGE), z.enum(MAXMEMORY_POLICIES))
     .default({})
     .describe(
-      'Eviction policy by namespace: what a full shard does with keys that Redis clients wrote ' +
-        'with a TTL. `noeviction`, the default, keeps them and rejects writes, as locks and sessions ' +
-        'need. `volatile-ttl` evicts those that expire first, which suits a cache.',
+      'Eviction policy by namespace: what a full shard does with keys that Redis clients wrote with a ' +
+        'TTL. `noeviction`, the default, keeps them and rejects writes. `volatile-ttl` evicts those that ' +
+        'expire first.',
     ),
 });

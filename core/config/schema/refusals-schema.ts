@@ -21,15 +21,12 @@ export const refusalsSchema = z
       .describe(
         'Only responses with this header count as load shedding. Needed if the application also returns these statuses.',
       ),
-    othersMax: integer(0, 10)
-      .default(3)
-      .describe('Maximum number of other backends to try immediately after a backend sheds a request.'),
+    othersMax: integer(0, 10).default(3).describe('Maximum number of other backends to try immediately.'),
     pausesMax: integer(0, 5)
       .default(3)
       .describe(
-        'Maximum number of backoffs if those shed it too. After each, the pool is ' +
-          'tried again. The first lasts about as long as one request, and each further ' +
-          'one twice as long. Then the client gets 503 `overloaded`.',
+        'Maximum rounds of backoff and retry if those shed it too. The first lasts about as long as one ' +
+          'request, and each doubles. Then the client gets 503 `overloaded`.',
       ),
   })
   .describe(

@@ -5,9 +5,7 @@ import { routeSchema } from './route-schema.ts';
 
 export type JsonSchema = z.core.JSONSchema.BaseSchema;
 
-export const ROUTE_DEFAULTS_DESCRIPTION =
-  'Any route fields except `id`. Every route inherits them: objects are merged by key, ' +
-  'lists are replaced, and `null` in a route removes an inherited value.';
+export const ROUTE_DEFAULTS_DESCRIPTION = 'Any route fields except `id`. Every route inherits them.';
 
 const NULL: JsonSchema = { type: 'null' };
 

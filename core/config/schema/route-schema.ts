@@ -62,8 +62,8 @@ export const routeSchema = z.strictObject({
         .array(
           checkedString(
             rules.addressRangeProblem,
-            'IP addresses and CIDR ranges of trusted proxies in front of the edge. The client IP and the ' +
-              'original URL are taken from their `X-Forwarded-*` headers, or else from `Forwarded`.',
+            'IP addresses and CIDR ranges of trusted proxies. The client IP and the original URL are taken from ' +
+              'their `X-Forwarded-*` headers, or else from `Forwarded`.',
           ),
         )
         .max(1_000)
@@ -91,10 +91,7 @@ export const routeSchema = z.strictObject({
         .max(100)
         .default([])
         .describe('Headers to remove from requests to backends. `*` matches any characters.'),
-      removeCookies: cookieNames(
-        'Cookies to remove before the cache lookup and forwarding. A request ' +
-          'with no other cookies counts as one without cookies.',
-      ),
+      removeCookies: cookieNames('Cookies to remove before the cache lookup and forwarding.'),
       keepCookies: cookieNames(
         'Cookie allowlist: all other cookies, and those in `removeCookies`, are removed ' +
           'before the cache lookup and forwarding. An empty list removes all.',

@@ -74,8 +74,8 @@ export const backendSchema = z.strictObject({
     .min(0)
     .default(0)
     .describe(
-      'Failover priority. The backends with the lowest number are the first tier of the pool. The next ' +
-        'tier is used when too few backends of the first one are healthy: see `overprovisioning`.',
+      'Failover priority. The lowest number is the first tier, and `overprovisioning` decides when the ' +
+        'next is used.',
     ),
   region: regionName
     .optional()
@@ -85,10 +85,7 @@ export const backendSchema = z.strictObject({
     ),
   maxInFlight: integer(0, 1_000_000)
     .default(0)
-    .describe(
-      'Concurrency limit: maximum requests in flight to the backend, per ' +
-        'isolate. At the limit, other backends are used. 0 = no limit.',
-    ),
+    .describe('Concurrency limit: maximum requests in flight to the backend, per isolate. 0 = no limit.'),
   refuses: z
     .boolean()
     .default(true)
@@ -110,9 +107,8 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Locality-aware routing: among backends of one priority, prefer those nearest ' +
-        "to the client. On Cloudflare the client's location is used, elsewhere " +
-        '`ROUNDEL_REGION`. If neither is known, regions have no effect.',
+      "Among backends of one priority, prefer those nearest to the client. On Cloudflare the client's " +
+        'location is used, elsewhere `ROUNDEL_REGION`. If neither is known, regions have no effect.',
     ),
   slowStart: slowStartSchema.prefault({}),
   affinity: affinitySchema.prefault({}),
@@ -120,15 +116,16 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Send the client\'s `Host` to the backends, which applications that serve several domains need. Backends with a `hostHeader` get that instead. Health checks have no client and send the host of the URL, unless `health.headers` sets another. On Cloudflare this reaches hosts that are not proxied ("DNS only"); others only if both names are in the Worker\'s zone.',
+      "Send the client's `Host` to backends without a `hostHeader`. Health checks send the host of the " +
+        'URL, unless `health.headers` sets another. On Cloudflare this reaches hosts that are not proxied ' +
+        '("DNS only"); others only if both names are in the Worker\'s zone.',
     ),
   translateRedirects: z
     .boolean()
     .default(true)
     .describe(
-      "Rewrite the backend's own address in responses to the one that the client " +
-        'requested: in `Location`, `Content-Location`, `Refresh`, and the domains and ' +
-        'paths of cookies. Addresses of other hosts are unchanged.',
+      "Rewrite the backend's own address in responses to the one that the client requested: in " +
+        '`Location`, `Content-Location`, `Refresh`, and the domains and paths of cookies.',
     ),
   fallbackPool: poolName
     .optional()
@@ -154,8 +151,8 @@ export const poolSchema = z.strictObject({
       threshold: decimal(0, 1)
         .default(0.5)
         .describe(
-          'Panic threshold: if the healthy fraction of the backends is below this, ' +
-            'unhealthy ones are tried too, after the healthy ones. 0 = never.',
+          'If the healthy fraction of the backends is below this, unhealthy ones are tried too, after the ' +
+            'healthy ones. 0 = never.',
         ),
     })
     .prefault({}),
@@ -182,9 +179,8 @@ export const cacheShardsSchema = z.strictObject({
   warmSeconds: integer(0, 86_400)
     .optional()
     .describe(
-      'Warm-up time: when the cache shards change, traffic moves to the new, empty ' +
-        'ones in 16 steps over this time, which spreads the load on the origin. ' +
-        'Default: one second per ten cached responses, at most 3,600.',
+      'Warm-up time: when the cache shards change, traffic moves to the new, empty ones in 16 steps over ' +
+        'this time. Default: one second per ten cached responses, at most 3,600.',
     ),
 });
 
@@ -230,9 +226,8 @@ export const stalenessSchema = z.strictObject({
     .default(2_000)
     .meta({
       description:
-        'Maximum age in milliseconds of the configuration and health status used for routing. A higher ' +
-        'value saves idle isolates a round trip to the Directory, but changes to passwords, access rules, ' +
-        'routes and health can take that long to apply. So can a lower value of this field.',
+        'Maximum age in milliseconds of the configuration and health status used for routing. Changes to ' +
+        'passwords, access rules and this field can take that long to apply.',
     }),
   keepWarm: z
     .boolean()
@@ -250,10 +245,7 @@ export const stalenessSchema = z.strictObject({
 const cacheSizeSchema = z.strictObject({
   shardBytesMax: integer(1_048_576, 4_294_967_296)
     .default(2_147_483_648)
-    .describe(
-      'Cache size in bytes per shard, on each of its replicas. Beyond it responses are ' +
-        'evicted. A change takes effect with the next request to the shard.',
-    ),
+    .describe('Cache size in bytes per shard, on each of its replicas. Beyond it responses are evicted.'),
   crawlThreshold: z
     .union([z.literal(0), integer(CRAWL_THRESHOLD_MIN, CRAWL_THRESHOLD_MAX)])
     .default(DEFAULT_CRAWL_THRESHOLD)
@@ -266,8 +258,8 @@ const cacheSizeSchema = z.strictObject({
     .min(0)
     .default(DEFAULT_SLICES_BYTES_MAX)
     .describe(
-      'Self-hosted: size in bytes of all slices of large responses on disk. Beyond it the least recently read are ' +
-        'deleted. It has no effect on Cloudflare.',
+      'Self-hosted: size in bytes of all slices of large responses on disk. Beyond it the least recently ' +
+        'read are deleted.',
     ),
 });
 
@@ -276,8 +268,8 @@ export const l1Schema = z.strictObject({
   bytesMax: integer(0, 100_663_296)
     .default(33_554_432)
     .describe(
-      "Size in bytes of each isolate's in-memory cache. A response can stay there while it is fresh, " +
-        'but is served only if its shard confirmed it within `staleness.boundMs`. 0 = off.',
+      "Size of each isolate's in-memory cache. A response is served from it only if its shard confirmed " +
+        'it within `staleness.boundMs`. 0 = off.',
     ),
 });
 

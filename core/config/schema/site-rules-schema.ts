@@ -93,7 +93,7 @@ export const rateLimitSchema = z
     requests: integer(1, 1_000_000_000).describe('Maximum requests per key and window.'),
     windowSeconds: integer(1, 86_400)
       .default(60)
-      .describe('Length of the window. It begins with the first request of a key.'),
+      .describe("Length of the window, from a key's first request."),
     key: keySources.describe(
       'Rate limit key: the first of these that the request has, as in `strategy.key`. IPv6 clients are ' +
         'counted by their /64 network, and equivalent forms of a path or URL count together.',
@@ -128,8 +128,8 @@ export const basicAuthSchema = z
       .describe(`Password hashes by user name, from \`roundel hash-password\`. A hash ${MAY_BE_SECRET}.`),
   })
   .describe(
-    'HTTP basic auth. The edge removes the credentials from the request, so that the ' +
-      'cache and the origin do not see them. Too many failed attempts get 429.',
+    'HTTP basic auth. The cache and the origin do not see the credentials. Too many failed attempts get ' +
+      '429.',
   );
 
 /** `path` leads to the route. */

@@ -23,11 +23,10 @@ export const splitSchema = z
   .min(1)
   .max(100)
   .describe(
-    'Traffic splitting between pools, as for canary releases. The weights add up to at most 100, ' +
-      "and the route's `pool` takes the rest. Requests with the same key always go to the same pool; " +
-      'the key is `strategy.key` of the first pool listed, whatever its strategy type. Requests ' +
-      'without a key go to a random pool. A valid affinity cookie keeps a client in its pool while ' +
-      "that has a weight. Each pool's responses are cached separately.",
+    "Traffic splitting between pools, as for canary releases. The route's `pool` takes what the weights " +
+      'leave of 100. The pool is chosen by the `strategy.key` of the first pool listed, whatever its ' +
+      'strategy type, or at random without a key. A valid affinity cookie keeps a client in its pool ' +
+      "while that has a weight. Each pool's responses are cached separately.",
   );
 
 /** `path` leads to the route. */

@@ -51,20 +51,20 @@ export const strategySchema = z.strictObject({
   maxShare: decimal(1.01, 2)
     .default(1.1)
     .describe(
-      'Only for `consistent-hash`: the maximum share of the keys that a ' +
-        'backend may get, relative to the average. 1.1 = 10 % more.',
+      'Only for `consistent-hash`: the maximum share of the keys that a backend may get, relative to the ' +
+        'average.',
     ),
   boundedLoad: boundOrOff.describe(
     'Bounded load, for hashing strategies only: maximum requests in flight at a backend, relative ' +
       'to the weighted average, per isolate. Further requests go to the next backends for their key. ' +
-      `0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+      `0 = no limit, else ${BOUND_MIN}–${BOUND_MAX}.`,
   ),
   hotKeys: z
     .strictObject({
       maxShare: boundOrOff.describe(
         "For hashing strategies only: a backend's maximum share of recent requests, relative to " +
           'the weighted average, per isolate. Above it, hot keys are spread over several backends. 0 ' +
-          `= off, else ${BOUND_MIN}–${BOUND_MAX}; 1.25 = 25 % above the average.`,
+          `= off, else ${BOUND_MIN}–${BOUND_MAX}.`,
       ),
     })
     .prefault({}),
@@ -80,9 +80,7 @@ export const slowStartSchema = z.strictObject({
     ),
   fromRatio: decimal(0.01, 1)
     .default(0.1)
-    .describe(
-      'Fraction of its share that the backend gets at first. It grows linearly until the window ends.',
-    ),
+    .describe('Fraction of its share that the backend gets at first. It grows linearly.'),
 });
 
 /** `path` leads to `strategy`. */

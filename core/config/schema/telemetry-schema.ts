@@ -14,8 +14,8 @@ export const accessLogSchema = z
     sampleRatio: decimal(0, 1)
       .default(0)
       .describe(
-        'Fraction of requests to log, sampled at random. Above 0, up to ten ' +
-          'failed requests per second, route and status are always logged.',
+        'Fraction of requests to log. Above 0, up to ten failed requests per second, route and status are ' +
+          'always logged.',
       ),
     query: z
       .array(name)

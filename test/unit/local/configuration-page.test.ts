@@ -36,6 +36,34 @@ it('links in descriptions are relative to docs/, and in the tables to docs/refer
   ]);
 });
 
+it('the tables say once what forms, nested objects and descriptions repeat', () => {
+  const path: SchemaNode = { type: 'string', description: 'A path. `*` matches any characters.' };
+  const waitMs: SchemaNode = { type: 'integer', description: 'Wait in milliseconds.' };
+  const form = (type: string, more = {}): SchemaNode => ({
+    properties: { type: { const: type, description: `By ${type}.` }, waitMs, ...more },
+  });
+  const extra: SchemaNode = { type: 'object', description: 'It inherits.', properties: { path } };
+  const schema: SchemaNode = {
+    properties: {
+      path,
+      more: { type: 'array', description: 'More checks.', items: extra },
+      other: { type: 'object', properties: { path } },
+      source: { description: 'A source.', oneOf: [form('a', { path }), form('b', { path }), form('c')] },
+    },
+  };
+  const rows = withFieldTables(MARK, schema).match(/^\| `.*/gm);
+  expect(rows).toEqual([
+    '| `path` | string |  | A path. |',
+    '| `more` | list |  | More checks. Each is { path }. It inherits. |',
+    '| `other.path` | string |  | A path. |',
+    '| `type` | `a` |  | By a. |',
+    '| `waitMs` | integer |  | Wait. |',
+    '| `path` (`a`, `b`) | string |  | A path. |',
+    '| `type` | `b` |  | By b. |',
+    '| `type` | `c` |  | By c. |',
+  ]);
+});
+
 it('the tables name types, ranges, defaults, and fields that lie deeper', () => {
   const limit: SchemaNode = {
     type: 'integer',
