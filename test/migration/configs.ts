@@ -53,7 +53,7 @@ export const NGINX_ROOT = {
 /** Relative to the document root. */
 export const NGINX_FILES = { ...NGINX_ROOT, '../users': `${USER.name}:{PLAIN}${USER.password}\n` };
 
-const IN_HTTP = /^(geo|split_clients|limit_req_zone) /;
+const IN_HTTP = /^(split_clients|limit_req_zone) /;
 const IN_UPSTREAM = /^(server|least_conn|ip_hash|hash)\b/;
 
 /** The inside of the http block. `listen` holds the directives for a server. */

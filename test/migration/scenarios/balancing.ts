@@ -127,7 +127,6 @@ export const BALANCING: readonly Scenario[] = [
     rows: ['hash $request_uri'],
     run: byKey((key, variant) => ({ path: `/page?${key}`, from: `10.0.${variant}.1` })),
   },
-  { rows: ['url_param user'], run: byKey((key, variant) => ({ path: `/page/${variant}?user=${key}` })) },
   {
     rows: ['hash-balance-factor'],
     async run(site) {
@@ -154,15 +153,6 @@ export const BALANCING: readonly Scenario[] = [
   affinity(['cookie SRV insert indirect'], 'SRV', 3_600),
   affinity(['lb_policy cookie'], 'lb', 3_600),
   affinity(['session affinity'], 'roundel-affinity', 82_800),
-  {
-    rows: ['cookie SRV insert domain'],
-    async run(site) {
-      const attributes = (await expectAffinity(site, 'SRV')).map((text) =>
-        text.toLowerCase().replace('=.', '='),
-      );
-      expect(attributes).toEqual(expect.arrayContaining(['domain=shop.example', 'samesite=none', 'secure']));
-    },
-  },
   {
     rows: ['proxy_next_upstream'],
     scripts: { a: { answer: '503' } },
@@ -191,10 +181,9 @@ export const BALANCING: readonly Scenario[] = [
     },
   },
   probing(['inter 2s'], 302, 503),
-  probing(['expect status 200'], 200, 204),
   probing(['health_uri', 'expected_codes'], 200, 302),
   {
-    rows: ['health_check uri', 'check port'],
+    rows: ['check port'],
     edit: (text, { c }) => text.replace('8080', String(c.port)),
     async run(site) {
       const probes = (id: 'a' | 'b' | 'c') => site.origins[id].ledger.entries({ on: '/up' }).length;

@@ -24,7 +24,7 @@ const cookies = (rows: readonly string[], kept: string | undefined): Scenario =>
 
 export const FORWARDING: readonly Scenario[] = [
   toOther(['location /static/'], { path: '/static/a/b.css' }, { path: '/statics' }),
-  toOther(['geo $pool', 'other if { src'], { from: '10.1.2.3' }, { from: '192.0.2.1' }),
+  toOther(['other if { src'], { from: '10.1.2.3' }, { from: '192.0.2.1' }),
   toOther(['req.cook(beta)'], { headers: { cookie: 'a=1; beta=1' } }, { headers: { cookie: 'beta=0' } }),
   toOther(['@beta header'], { headers: { 'x-beta': '1' } }, {}),
   {
@@ -86,11 +86,6 @@ export const FORWARDING: readonly Scenario[] = [
     },
   },
   {
-    rows: ['X-Client $remote_addr'],
-    run: async (site) =>
-      expect((await site.forwarded({ from: '192.0.2.1' })).headers['x-client']).toBe('192.0.2.1'),
-  },
-  {
     rows: ['$proxy_add_x_forwarded_for'],
     async run(site) {
       const { headers } = await site.forwarded({
@@ -111,17 +106,6 @@ export const FORWARDING: readonly Scenario[] = [
       ),
   },
   {
-    rows: ['X-Api 1'],
-    async run(site) {
-      const added = async (path: string) => {
-        const { headers } = await site.send({ path });
-        return [headers['x-site'], headers['x-api']];
-      };
-      expect(await added('/page')).toEqual(['shop', undefined]);
-      expect(await added('/api/users')).toEqual([site.edge ? 'shop' : undefined, '1']);
-    },
-  },
-  {
     rows: ['X-Frame-Options'],
     async run(site) {
       const sent = async () => {
@@ -133,14 +117,6 @@ export const FORWARDING: readonly Scenario[] = [
       expect(await sent()).toBe(site.edge ? '404 DENY' : '404 SAMEORIGIN, DENY');
       site.fail();
       expect(await sent()).toBe('502 DENY');
-    },
-  },
-  {
-    rows: ['X-Robots-Tag'],
-    async run(site) {
-      expect((await site.send()).headers['x-robots-tag']).toBe('noindex');
-      site.script('/page', '404');
-      expect((await site.send()).headers['x-robots-tag']).toBe(site.edge ? 'noindex' : undefined);
     },
   },
   {

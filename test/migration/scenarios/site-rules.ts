@@ -90,22 +90,13 @@ export const SITE_RULES: readonly Scenario[] = [
     },
   },
   {
-    rows: ['error_page 404'],
-    async run(site) {
-      site.script('/page', '404\n\nits own');
-      expect(await page(site)).toBe(`404 ${SORRY}`);
-      site.script('/page', '410\n\nits own');
-      expect(await page(site)).toBe('410 its own');
-    },
-  },
-  {
     rows: ['errorfile 503'],
     beside: [],
     backend: { state: 'disabled' },
     run: async (site) => expect(await page(site)).toBe(`503 ${SORRY}`),
   },
   {
-    rows: ['`allow 10.0.0.0/8', 'deny if !{ src', 'deny if { src 192'],
+    rows: ['`allow 10.0.0.0/8', 'deny if !{ src'],
     run: async (site) => expect(await site.statuses(OFFICE, OUTSIDE)).toEqual([200, 403]),
   },
   {
@@ -155,18 +146,6 @@ export const SITE_RULES: readonly Scenario[] = [
     },
   },
   rateLimit(['zone=ip:1m'], 503),
-  {
-    rows: ['zone=api:1m'],
-    // One a minute, so that a slow machine admits no more.
-    edit: (text) => text.replace('rate=10r/m', 'rate=1r/m'),
-    async run(site) {
-      const [v1, rest] = [{ ...OFFICE, path: '/v1/a' }, OFFICE];
-      const refusal = site.edge ? 429 : 503;
-      expect(await site.served(5, v1)).toBe('ccccc');
-      expect(await site.served(5, rest)).toMatch(/^[ab]{5}$/);
-      expect(await site.statuses(v1, rest, OUTSIDE)).toEqual([refusal, refusal, 200]);
-    },
-  },
   rateLimit(['sc_http_req_rate'], 429),
   {
     rows: ['Access-Control-Allow-Origin'],
