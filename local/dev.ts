@@ -28,7 +28,7 @@ if (!existsSync(join(repository, '.dev.vars'))) {
 }
 
 console.error(
-  'roundel: until it has a configuration, every path is a 404: PUT one to /_roundel/v1/config (docs/reference/api.md shows how)',
+  'roundel: until it has a configuration, every path is a 404: PUT one to /_roundel/v1/config (see docs/admin-api.md)',
 );
 
 // It runs on this machine alone: no metrics, no check for a newer version, no request for a sample of request.cf.

@@ -13,12 +13,12 @@ if (major < 20) {
 }
 
 if (!isInstalled()) {
-  console.error('roundel: installing dependencies (once) …');
-  // npm warns that some packages ask for Node ≥ 22: they get it from the `node` package that is installed here.
+  console.error('roundel: installing dependencies (once, about 650 MB) …');
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  const { status, error } = spawnSync(npm, ['ci', '--no-audit', '--no-fund', '--loglevel=error'], {
+  const { status, error } = spawnSync(npm, ['ci', '--no-audit', '--no-fund'], {
     cwd: root,
-    stdio: ['ignore', 'ignore', 2],
+    // npm shows its progress only if both streams are a terminal, and the caller's stdout may be JSON.
+    stdio: ['ignore', 2, 2],
     shell: process.platform === 'win32',
   });
   if (status !== 0) {

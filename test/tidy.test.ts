@@ -69,9 +69,9 @@ describe('the manual', () => {
   const documents = texts.filter(({ path }) => path.endsWith('.md'));
   const pages = documents.filter(({ path }) => /^docs\/(?!examples\/)/.test(path));
 
-  it('has every page in the README', () => {
-    const readme = read('README.md').text;
-    expect(pages.map(({ path }) => path).filter((path) => !readme.includes(`](${path})`))).toEqual([]);
+  it('has every page in the README, or in the index for contributors', () => {
+    const index = read('README.md').text + read('CONTRIBUTING.md').text;
+    expect(pages.map(({ path }) => path).filter((path) => !index.includes(`](${path})`))).toEqual([]);
   });
 
   it('has every page and heading that a link, a comment or a message names', () => {

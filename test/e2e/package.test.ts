@@ -16,7 +16,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { publint } from 'publint';
 import { stringify } from 'smol-toml';
@@ -105,8 +105,9 @@ const libraryExamples = (language: string): string[] =>
 const isTest = (code: string): boolean => code.includes("from 'vitest'");
 
 let tarball = '';
+let packed: Ended;
 beforeAll(async () => {
-  const packed = await run(repository, 'npm', 'pack', '--pack-destination', root);
+  packed = await run(repository, 'npm', 'pack', '--pack-destination', root);
   expect(packed.status, packed.output).toBe(0);
   const [name = ''] = readdirSync(root).filter((entry) => entry.endsWith('.tgz'));
   tarball = join(root, name);
@@ -147,6 +148,19 @@ describe('the package', LONG_TIMEOUT, () => {
         .map(([, link]) => `${path}: ${link}`);
     });
     expect(missing).toEqual([]);
+  });
+
+  it('leaves out the pages and reports for contributors', () => {
+    const inDocs = (folder: string) => readdirSync(join(folder, 'docs'));
+    const leftOut = inDocs(repository).filter((name) => !inDocs(installed).includes(name));
+    expect(leftOut.sort()).toEqual(['benchmarks', 'internals']);
+    expect(existsSync(join(installed, 'test'))).toBe(false);
+  });
+
+  it('is packed without a list of its files, under the name that the README installs', () => {
+    expect(packed.output).toContain(basename(tarball));
+    expect(packed.output).not.toContain('getting-started.md');
+    expect(readFileSync(join(repository, 'README.md'), 'utf8')).toContain(`/${basename(tarball)}\n`);
   });
 
   it('contains the licences of all packages that it includes', () => {

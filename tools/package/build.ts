@@ -27,8 +27,11 @@ const dist = join(repository, 'dist');
 const unfinished = join(repository, `.roundel/dist-${process.pid}`);
 mkdirSync(unfinished, { recursive: true });
 try {
+  console.error('  [1/3] the Worker');
   const worker = await makeWorker(join(unfinished, 'worker'));
+  console.error('  [2/3] its types');
   makeTypes(join(unfinished, 'types'));
+  console.error('  [3/3] the roundel command');
   const programs = await makePrograms(unfinished);
   await makeTesting(join(unfinished, 'testing.js'));
   writeFileSync(join(unfinished, 'config.schema.json'), JSON.stringify(documentJsonSchema()));
