@@ -86,11 +86,11 @@ export async function* streamChunks(
   idleMs: number,
   bufferBytes = READ_BYTES,
 ): AsyncGenerator<Uint8Array> {
-  const reader = chunkReader(stream, bufferBytes);
+  const { reader, read } = chunkReader(stream, bufferBytes);
   let hasEnded = false;
   try {
     while (!hasEnded) {
-      const chunk = await unlessStalled(reader.read(), idleMs);
+      const chunk = await unlessStalled(read(), idleMs);
       if (chunk === null) hasEnded = true;
       else yield chunk;
     }
@@ -109,29 +109,24 @@ export async function unlessStalled<T>(transfer: Promise<T>, idleMs: number): Pr
   return done.value;
 }
 
-interface ChunkReader {
-  /** Null at the end. A chunk is valid until the next read. */
-  read(): Promise<Uint8Array | null>;
-  cancel(): Promise<void>;
-}
-
-/** The default reader allocates a few KiB for each read, so one buffer is reused where the stream allows it. */
-function chunkReader(stream: ReadableStream<Uint8Array>, bufferBytes: number): ChunkReader {
+/**
+ * `read` returns null at the end, and its chunk is valid until the next read. The default reader allocates a few KiB
+ * for each read, so one buffer is reused where the stream allows it.
+ */
+export function chunkReader(stream: ReadableStream<Uint8Array>, bufferBytes = READ_BYTES) {
   try {
     const reader = stream.getReader({ mode: 'byob' });
     let buffer = new ArrayBuffer(bufferBytes);
-    return {
-      async read() {
-        const { done, value } = await reader.read(new Uint8Array(buffer));
-        if (done) return null;
-        buffer = value.buffer as ArrayBuffer;
-        return value;
-      },
-      cancel: () => reader.cancel(),
+    const read = async (): Promise<Uint8Array | null> => {
+      const { done, value } = await reader.read(new Uint8Array(buffer));
+      if (done) return null;
+      buffer = value.buffer as ArrayBuffer;
+      return value;
     };
+    return { reader, read };
   } catch {
     // A Worker that uses the library may pass a stream that is not a byte stream.
     const reader = stream.getReader();
-    return { read: async () => (await reader.read()).value ?? null, cancel: () => reader.cancel() };
+    return { reader, read: async (): Promise<Uint8Array | null> => (await reader.read()).value ?? null };
   }
 }

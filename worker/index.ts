@@ -1,8 +1,10 @@
 // The Worker's entry point: its handler, and the Durable Object classes that the platform requires it to export.
+import '../runtime/compatibility-date.ts';
 import type { KvDiscovery } from '../core/config/schema/discovery-schema.ts';
 import { HealthMonitor as Monitor } from '../durable-objects/health-monitor.ts';
 import { PurgeCoordinator as Coordinator } from '../durable-objects/purge-coordinator.ts';
 import { REPLICA_SHARES } from '../durable-objects/storage/isolate-shares.ts';
+import { nativeRequest } from '../runtime/handed-request.ts';
 import { edgeOf, shareMemoryWith } from './isolate/compose.ts';
 import type { CombinerReply, CombinerRequest } from './kv/redis/call-combiner.ts';
 import { serve } from './serve.ts';
@@ -36,7 +38,7 @@ export class HealthMonitor extends Monitor {
 }
 
 export default {
-  fetch: (request, env, context) => serve(request, edgeOf(env), context),
+  fetch: (request, env, context) => serve(nativeRequest(request), edgeOf(env), context),
   /** Serves TCP connections to `--redis-port`. Only a self-hosted edge gets them; Cloudflare lets none in. */
   async connect(socket, env, context) {
     const { serveRedis } = await import('./kv/redis/serve-redis.ts');

@@ -10,7 +10,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { Region } from '../../core/config/values/regions.ts';
 import { type Origins, originsConfig } from '../start/origins-config.ts';
 import { type Manifest, manifestIn, specIn } from './manifest.ts';
@@ -56,6 +56,9 @@ const WORKER_FILES = ['tsconfig.json', 'worker.ts', 'wrangler.toml', 'wrangler.j
 const WRITTEN_BY_NPM = ['dependencies', 'devDependencies', 'allowScripts'];
 const NAME_MAX = 63;
 const IGNORED = ['node_modules/', '.wrangler/', '.roundel/', '.dev.vars'];
+/** npm has no setting for this warning alone. */
+const NPMRC =
+  "# Hides EBADENGINE warnings: the tools run on the project's own Node. Errors still show.\nloglevel=error\n";
 
 const SCRIPTS = {
   start: 'roundel start',
@@ -110,6 +113,9 @@ export function createProject(folder: string, context: InitContext): Project {
     };
     return { ...project, created: created.sort(), kept: [...kept, 'package.json'].sort(), missing };
   }
+  // npm warns of Roundel's `prepare` script unless its source is listed: an absolute path, or a URL without a branch.
+  const source = dependency.replace(/^file:(.*)/, (_, path) => `file:${resolve(folder, path)}`);
+  const allowed = [...scripted, ...(/^(?:file:.*|(?:git|http)[^#]+)/.exec(source) ?? [])];
   const manifest: Manifest = {
     name: workerName(folder),
     private: true,
@@ -117,7 +123,7 @@ export function createProject(folder: string, context: InitContext): Project {
     scripts: SCRIPTS,
     dependencies: { ...known?.dependencies, ...(lacksRoundel && { roundel: dependency }) },
     devDependencies: { ...Object.fromEntries(tools), ...known?.devDependencies },
-    allowScripts: { ...Object.fromEntries(scripted.map((name) => [name, true])), ...known?.allowScripts },
+    allowScripts: { ...Object.fromEntries(allowed.map((name) => [name, true])), ...known?.allowScripts },
     cloudflare: manifestIn(packageFolder)?.cloudflare,
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
@@ -154,7 +160,7 @@ export function configText({ packageFolder, origins }: InitContext): string {
 }
 
 function projectFiles(context: InitContext, name: string): Record<string, string> {
-  const { packageFolder, home } = context;
+  const { packageFolder, home, oldNode } = context;
   const read = (...path: string[]) => readFileSync(join(packageFolder, ...path), 'utf8');
   const example = readdirSync(join(packageFolder, EXAMPLE)).map((file) => [
     file,
@@ -168,6 +174,7 @@ function projectFiles(context: InitContext, name: string): Record<string, string
     '.dev.vars': `ROUNDEL_ADMIN_TOKEN=${randomBytes(24).toString('hex')}\n`,
     // The button would store the region as a secret, which conflicts with the variable.
     '.dev.vars.example': read('.dev.vars.example').replace(/^ROUNDEL_HOME=/m, home ? '# $&' : '$&'),
+    ...(oldNode && { '.npmrc': NPMRC }),
     // Not a file of the example, because npm does not pack that name.
     '.gitignore': `${IGNORED.join('\n')}\n`,
   };

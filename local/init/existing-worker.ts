@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { parse, stringify } from 'smol-toml';
+import { COMPATIBILITY_DATE_MIN } from '../../runtime/compatibility-date.ts';
 import { readWranglerConfig } from '../bundle/wrangler-config.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { listOf, tableOf, type WranglerFile, wranglerFileIn } from '../support/wrangler-file.ts';
@@ -36,7 +37,6 @@ export function instructionsFor(folder: string, context: InitContext): string | 
       'Set the admin token: for `wrangler dev` as ROUNDEL_ADMIN_TOKEN=… in .dev.vars, and on Cloudflare with:',
       'npx wrangler secret put ROUNDEL_ADMIN_TOKEN',
     ],
-    ...bucketSteps(file),
   ];
   const paragraphs = steps.flatMap(([sentence, lines]) =>
     lines === undefined ? [sentence] : [sentence, indented(lines.trim().split('\n'))],
@@ -95,7 +95,7 @@ function notes({ fields }: WranglerFile, changes: readonly Change[], { home }: I
   const environments = Object.keys(tableOf(fields.env));
   const sentences = [
     changes.some(({ field }) => field === 'compatibility_date') &&
-      'Roundel is tested with that compatibility date. It applies to your own code too, and needs a recent wrangler.',
+      `Roundel is tested with that compatibility date, which needs a recent wrangler, and does not start with one before\n${COMPATIBILITY_DATE_MIN}. The date applies to your own code too.`,
     listOf(fields.compatibility_flags).includes('disable_request_signal') &&
       'disable_request_signal is left out: Roundel needs to learn when a client disconnects.',
     environments.length > 0 &&
@@ -104,18 +104,11 @@ function notes({ fields }: WranglerFile, changes: readonly Change[], { home }: I
       "Turn off `cache.enabled`: hits of Workers Cache would skip Roundel's access rules and purges.",
     (home ?? tableOf(fields.vars).ROUNDEL_HOME) === undefined &&
       'Before you deploy, set the variable ROUNDEL_HOME to the region nearest to your origins (--home). It cannot change later.',
-  ];
-  return sentences.filter((sentence) => sentence !== false).map((sentence) => [sentence]);
-}
-
-function bucketSteps({ fields }: WranglerFile): Step[] {
-  if (listOf(fields.r2_buckets).some((bucket) => tableOf(bucket).binding === 'ROUNDEL_SLICES')) return [];
-  return [
-    [
+    !listOf(fields.r2_buckets).some((bucket) => tableOf(bucket).binding === 'ROUNDEL_SLICES') &&
       'Optional: to cache large files in slices (`cache.maxSlicedBytes`), bind an R2 bucket as ROUNDEL_SLICES.\n' +
         'It needs a lifecycle rule: see "Large files" in node_modules/roundel/docs/caching.md.',
-    ],
   ];
+  return sentences.filter((sentence) => sentence !== false).map((sentence) => [sentence]);
 }
 
 function configSteps(folder: string, context: InitContext): Step[] {

@@ -8,6 +8,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   '.dev.vars': 'admin token for local development (not for git)',
   '.dev.vars.example': 'what the Deploy to Cloudflare button asks for',
   'roundel.json': 'the configuration, which ships with the Worker',
+  'test-servers.ts': 'starts the Worker and backends for tests',
   'worker.test.ts': 'tests, with vitest on miniflare',
   'worker.ts': 'the Worker',
   'wrangler.toml': 'the deployment; shows how to add an R2 bucket for caching large files',
@@ -31,7 +32,7 @@ export function reportOf(
     ignored.length > 0 && `Added to .gitignore: ${ignored.join(' ')}`,
     oldNode &&
       `wrangler and vitest need Node 22.12, 24, or 26 and later, and this is Node ${oldNode}. The project installs\n` +
-        `its own Node ${OWN_NODE} for npm scripts and npx, so you can ignore npm's EBADENGINE warnings.`,
+        `its own Node ${OWN_NODE} for npm scripts and npx. loglevel=error in .npmrc hides npm's EBADENGINE warnings.`,
     'Next:',
     indented([
       ...(relativePath === '' ? [] : [`cd ${shellQuoted(path)}`]),

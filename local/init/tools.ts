@@ -3,6 +3,7 @@
 
 export const TOOLS = {
   '@cloudflare/workers-types': '5.20261026.1',
+  miniflare: '5.20261023.2-beta',
   typescript: '7.0.2',
   vitest: '5.1.1',
   wrangler: '4.155.0',

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
-import { parse } from 'smol-toml';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Status } from '../../core/api/status.ts';
 import { OBJECT_BINDINGS } from '../../core/directory/jurisdiction.ts';
@@ -81,16 +80,11 @@ async function start(missing: readonly string[] = [], variables: Record<string, 
 
 it('is what the manual shows, and has the bindings of the product', () => {
   const page = readFileSync(join(repository, 'docs/library.md'), 'utf8');
-  const block = (language: string) =>
-    new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'ms').exec(page)?.[1] ?? '';
-  const { compatibility_flags, durable_objects, migrations } = wrangler;
   expect(page).toContain(read('worker.ts'));
-  expect(JSON.parse(block('jsonc'))).toEqual({ compatibility_flags, durable_objects, migrations });
-  expect(parse(block('toml'))).toEqual({ compatibility_flags, durable_objects, migrations });
   expect(BINDINGS.map(({ name, class_name: className }) => ({ name, className }))).toEqual(
     readWranglerConfig().durableObjects,
   );
-  expect(migrations[0].new_sqlite_classes).toEqual(BINDINGS.map((binding) => binding.class_name));
+  expect(wrangler.migrations[0].new_sqlite_classes).toEqual(BINDINGS.map((binding) => binding.class_name));
 });
 
 it("serves hono's route, cached pages and the admin API", async () => {

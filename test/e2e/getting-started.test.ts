@@ -37,6 +37,15 @@ const script = (section: string, command: string): Step => ({
   status: 0,
 });
 
+/** Fails if the project's `npm install` prints a warning. */
+function withQuietInstall(step: Step): Step[] {
+  if (!step.command.endsWith('\nnpm install')) return [step];
+  return [
+    { ...step, command: `${step.command} > install.log 2>&1 || { cat install.log; false; }` },
+    script('Install', "! grep 'npm warn' install.log"),
+  ];
+}
+
 async function followAsNewUser(steps: readonly Step[], moreFiles: Record<string, string> = {}) {
   const reader = new Reader();
   onTestFinished(() => reader.leave());
@@ -49,7 +58,7 @@ async function followAsNewUser(steps: readonly Step[], moreFiles: Record<string,
 
 for (const [, source, command = ''] of SOURCES) {
   it(`works from ${source}`, { tags: 'registry', timeout: INSTALL_MS }, () =>
-    followAsNewUser([script('Install', command), ...STEPS]),
+    followAsNewUser([script('Install', command), ...STEPS.flatMap(withQuietInstall)]),
   );
 }
 

@@ -26,6 +26,7 @@ import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { repository } from '../../local/support/repository.ts';
 import { commitRelease } from '../../tools/package/commit-release.ts';
 import { applyInstructions } from '../support/apply-instructions.ts';
+import { startLocalServer } from '../support/local-server.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../support/on-miniflare.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, startService } from '../support/service.ts';
@@ -43,6 +44,7 @@ const LINKED = [
   'typescript',
   '@cloudflare/workers-types',
   'hono',
+  'itty-router',
 ];
 const SHARED_SETTINGS = [
   'compatibility_date',
@@ -101,8 +103,6 @@ const libraryExamples = (language: string): string[] =>
   ['docs/library.md', 'docs/reference/library.md']
     .flatMap((path) => [...readFileSync(join(repository, path), 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)])
     .flatMap(([, name, code = '']) => (name === language ? [code] : []));
-/** It runs in Node, so a project's types do not cover it. */
-const isTest = (code: string): boolean => code.includes("from 'vitest'");
 
 let tarball = '';
 let packed: Ended;
@@ -358,6 +358,35 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     expect((await run(folder, ROUNDEL, 'config', 'get', '--url', url)).status).toBe(0);
   });
 
+  it("get no request from a new project's tests", async (test) => {
+    const origin = await startLocalServer((_, response) => response.end());
+    test.onTestFinished(origin.stop);
+    const folder = folderWithPackage('tested');
+    expect((await run(folder, ROUNDEL, 'init', '--origin', origin.url)).status).toBe(0);
+    appendFileSync(join(folder, 'worker.test.ts'), libraryExamples('js').join(''));
+    const tests = await runOwn(folder, 'vitest/vitest.mjs', 'run');
+    expect(tests.status, tests.output).toBe(0);
+    expect(origin.requests).toHaveLength(0);
+
+    // The control: the Worker starts without routes, and reaches the origin once roundel.json is applied.
+    writeFileSync(
+      join(folder, 'control.test.ts'),
+      `import { applyConfig } from 'roundel/testing';
+      import { expect, test } from 'vitest';
+      import config from './roundel.json';
+      import { startWorker } from './test-servers.ts';
+      const { url, token, request } = await startWorker();
+      test('control', { timeout: 120_000 }, async () => {
+        expect((await request('/')).status).toBe(404);
+        await applyConfig({ url, token }, config);
+        await request('/');
+      });`,
+    );
+    const control = await runOwn(folder, 'vitest/vitest.mjs', 'run', 'control');
+    expect(control.status, control.output).toBe(0);
+    expect(origin.requests.length).toBeGreaterThan(0);
+  });
+
   it.each(['wrangler.toml', 'wrangler.jsonc'])(
     'are served by an existing Worker with %s, as "init" says',
     async (name) => {
@@ -422,13 +451,14 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
   });
 
   it('passes the type check, and so do the examples of the documentation and Workers of earlier releases', async () => {
-    const examples = libraryExamples('ts').filter((code) => !isTest(code));
+    const examples = libraryExamples('ts');
     expect(examples.length).toBeGreaterThan(4);
     examples.forEach((code, i) => {
       writeFileSync(join(project, `example-${i}.ts`), code);
     });
     cpSync(VERSIONS, project, { recursive: true });
     cpSync(join(repository, 'docs/examples/own-code.ts'), join(project, 'own-code.ts'));
+    cpSync(join(repository, 'docs/examples/itty-router/worker.ts'), join(project, 'itty-router.ts'));
     const types = await runOwn(project, 'typescript/bin/tsc', '-p', '.');
     expect(types.status, types.output).toBe(0);
   });
@@ -467,12 +497,12 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
   });
 
-  it('passes its own tests, and those of the manual', async () => {
-    writeFileSync(join(project, 'manual.test.ts'), libraryExamples('ts').find(isTest) ?? '');
+  it('passes its own tests, that of the manual, and those that version 0.3.0 generated', async () => {
+    cpSync(join(VERSIONS, 'version-0-3-0.test.ts'), join(project, 'version-0-3-0.test.ts'));
     appendFileSync(join(project, 'worker.test.ts'), libraryExamples('js').join(''));
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
     expect(tests.status, tests.output).toBe(0);
-    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +4 passed/);
+    expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +6 passed/);
   });
 
   it('cannot be deployed with an invalid configuration', async (test) => {

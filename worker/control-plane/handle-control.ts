@@ -1,5 +1,8 @@
 // The entry point of the control plane. It dispatches each request below the prefix ("/_roundel" by default) to the
 // Redis REST API, the dashboard's files or the admin API.
+import { BODY_USED, isBodyUsed } from '../../runtime/handed-request.ts';
+import { Problem, problemResponse } from '../api/problem.ts';
+import { bodyOf } from '../data-plane/origin/origin-message.ts';
 import { prefixOf, splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { createAdminApi } from './admin-api.ts';
@@ -27,6 +30,8 @@ export async function handleControl(
   edge: Edge,
   context: ExecutionContext,
 ): Promise<Response> {
+  if (bodyOf(request) && isBodyUsed(request))
+    return problemResponse(new Problem('internal', BODY_USED), edge.newRequestId());
   const prefix = prefixOf(edge.env);
   const { path } = splitUrl(request.url);
   // Paths are not resolved here: "/x/../_roundel/v1/config" finds nothing.

@@ -2,15 +2,21 @@
 // an `await` would be the largest cost of a hit in the isolate's memory.
 
 import type { Target } from '../../core/http/url/target.ts';
+import { BODY_USED, isBodyUsed } from '../../runtime/handed-request.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
 import { startSpeculativeLookup } from './cache/lookup/speculative-lookup.ts';
 import { explainToken, recordByToken } from './decisions/start-explanation.ts';
 import { recordRequest } from './diagnostics/record-request.ts';
 import { acceptTarget } from './request/accept-target.ts';
-import type { EdgeError } from './request/edge-error.ts';
+import { type EdgeError, internalError } from './request/edge-error.ts';
 import { fieldsOf } from './request/headers.ts';
-import { type IncomingRequest, RequestContext, type RequestState } from './request/request-context.ts';
+import {
+  hasBody,
+  type IncomingRequest,
+  RequestContext,
+  type RequestState,
+} from './request/request-context.ts';
 import { newState } from './request/request-state.ts';
 import { routeRequest } from './request/route-request.ts';
 import { chain, type HandlerResult, type Stage } from './request/stage.ts';
@@ -24,6 +30,9 @@ import { serveFromOrigin } from './serve-from-origin.ts';
 
 /** The cache keeps the pools of a traffic split apart, so the client's pool must be known before the lookup. */
 const splitAffinity: Stage = (ctx, next) => ctx.followAffinity()?.then(() => next(ctx)) ?? next(ctx);
+
+const unreadBody: Stage = (ctx, next) =>
+  hasBody(ctx.incoming) && isBodyUsed(ctx.request) ? { code: 'internal', detail: BODY_USED } : next(ctx);
 
 /**
  * What happens to a request, in order; the functions below only join these steps. Up to `balance`, a step that has a
@@ -40,6 +49,7 @@ const PATH = {
     // Starts over at `route` with another path, at once or after certain statuses.
     rewrite(servePass),
     bodyLimit,
+    unreadBody,
     splitAffinity,
     rangeCodings,
   ],
@@ -128,9 +138,4 @@ function finish(
 function noConfig({ missingBindings, snapshots }: Edge): EdgeError {
   const cause = missingBindings ?? snapshots.refusal() ?? 'the Directory has not responded yet';
   return { code: 'no-config', detail: `Cannot route: ${cause}` };
-}
-
-function internalError(cause: unknown): EdgeError {
-  console.error('roundel: a request failed in the edge', cause);
-  return { code: 'internal', detail: 'Internal error: see the log for details' };
 }

@@ -7,6 +7,7 @@ import { unstable_readConfig } from 'wrangler';
 import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
 import { instructionsFor } from '../../../local/init/existing-worker.ts';
 import { repository } from '../../../local/support/repository.ts';
+import { COMPATIBILITY_DATE_MIN } from '../../../runtime/compatibility-date.ts';
 import { applyInstructions } from '../../support/apply-instructions.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'roundel-existing-'));
@@ -74,6 +75,10 @@ it('starts the migrations of a Worker that has none, and keeps a later date', ()
     'name = "a"\nmain = "index.ts"\ncompatibility_date = "2099-01-01"',
   );
   expect(read).toMatchObject({ compatibility_date: '2099-01-01', migrations: [{ tag: 'v1' }] });
+});
+
+it('names the minimum if the compatibility date is older', () => {
+  expect(instructionsFor(worker('wrangler.json', JSON_TEXT), CONTEXT)).toContain(COMPATIBILITY_DATE_MIN);
 });
 
 it('declares the classes in `exports` if the Worker does', () => {

@@ -50,6 +50,16 @@ describe('the dependency on roundel', () => {
     expect(manifestOf(folder).dependencies).toEqual({ roundel: expected });
   });
 
+  it.each([
+    ['^0.2.0', []],
+    ['git+file:///srv/roundel#release', ['git+file:///srv/roundel']],
+    ['file:r.tgz', ['file:FOLDER/r.tgz']],
+  ])('installed as %s is approved as %j, so that npm does not warn of its script', (installed, sources) => {
+    const { folder, init } = installation({ ...installedAs(installed), 'r.tgz': '' });
+    const approved = Object.keys(manifestOf(init('edge').folder).allowScripts);
+    expect(approved.map((key) => key.replace(folder, 'FOLDER'))).toEqual(['esbuild', 'workerd', ...sources]);
+  });
+
   it('is the clone, if it runs from one', () => {
     const { folder, dependency } = createProject(join(root, 'a'), {
       packageFolder: repository,
@@ -103,7 +113,7 @@ describe('existing files', () => {
     const report = reportOf(project, project.folder);
     expect(report).toContain(`Left unchanged: ${Object.keys(files).sort().join(', ')}\n`);
     expect(report).toMatch(
-      /Next:\n\n {2}npm pkg set .*allowScripts\.node=true.*\n {2}npm install --save-dev --save-exact \S+ node@\S+ vitest@\S+ wrangler@\S+\n {2}npx vitest run\n/,
+      /Next:\n\n {2}npm pkg set .*allowScripts\.node=true.*\n {2}npm install --save-dev --save-exact \S+ miniflare@\S+ node@\S+ vitest@\S+ wrangler@\S+\n {2}npx vitest run\n/,
     );
   });
 
@@ -184,6 +194,8 @@ describe('the tools', () => {
     });
     expect(reportOf(old, folder)).toMatch(/this is Node 20\.20\.2.*\n {2}cd 'old one'\n {2}npm install\n/s);
     expect(manifestOf(current.folder).devDependencies).toEqual(TOOLS);
+    expect(read(old.folder, '.npmrc')).toMatch(/^loglevel=error$/m);
+    expect(current.created).not.toContain('.npmrc');
     expect(reportOf(current, folder)).not.toContain('Node');
   });
 });

@@ -21,7 +21,7 @@ import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
-import { bodyTooLarge, type EdgeError } from '../request/edge-error.ts';
+import { bodyTooLarge, type EdgeError, internalError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { reprobeUnreachable } from './connect-probe.ts';
 import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
@@ -79,8 +79,16 @@ export async function fetchOrigin(
 
   const attempts = new Attempts(ctx, pool, outbound, notRepeatableReason);
   for (;;) {
-    const attempt = await attempts.send(permit);
-    if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
+    let attempt: OriginAttempt | null;
+    try {
+      attempt = await attempts.send(permit);
+      if (attempt === null) throw new Error('An attempt that cannot be cancelled was cancelled');
+    } catch (error) {
+      permit.release();
+      // The edge itself has failed, so neither the metrics nor the log may name a backend.
+      ctx.state.backend = '';
+      return { type: 'failed', error: internalError(error) };
+    }
     const { end } = attempt;
     if (end.type === 'failed' && end.isUploadTooLarge) {
       recordAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });

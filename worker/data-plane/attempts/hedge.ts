@@ -41,11 +41,15 @@ export async function makeHedgedAttempt(
   delayMs: number | null,
 ): Promise<OriginAttempt> {
   const running = new Set<Runner>();
+  const cancelRunning = (): void => {
+    for (const { cancelHandle } of running) cancelHandle.cancel();
+  };
   const start = (permit: Permit, as: OriginAttempt['kind']): void => {
     const cancelHandle: CancelHandle = { cancel() {} };
     const attempt = makeAttempt(ctx, pool, permit, outbound, as, cancelHandle);
     const runner: Runner = { cancelHandle, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
     running.add(runner);
+    attempt.catch(cancelRunning);
   };
   const { hedge, retry } = pool.config;
   let hedgesLeft = delayMs === null ? 0 : Math.min(hedge.max, retry.attemptsMax - tried.length);
@@ -75,7 +79,7 @@ export async function makeHedgedAttempt(
     const worse: OriginAttempt | null = best === attempt ? bestSoFar : attempt;
     if (worse !== null) discardAttempt(ctx, worse);
     if (isGood || running.size === 0) {
-      for (const { cancelHandle } of running) cancelHandle.cancel();
+      cancelRunning();
       ctx.state.backend = best.backend.id;
       return best;
     }

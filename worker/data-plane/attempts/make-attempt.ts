@@ -25,13 +25,7 @@ import { enterCircuit, leaveCircuit, recordCircuitBodyFailure } from './circuit.
 import { explainFailure, probeDelayMs, SlowAttemptProbe } from './connect-probe.ts';
 import type { Permit } from './permit.ts';
 import { reportFailure, reportPanic, reportPlatformCacheHit, trackRefusals } from './pool-events.ts';
-import {
-  attributeHead,
-  type BodyFault,
-  type HeadEnd,
-  recordBodyOutcome,
-  recordHeadOutcome,
-} from './record-outcome.ts';
+import { attributeHead, type BodyFault, recordBodyOutcome, recordHeadOutcome } from './record-outcome.ts';
 import { trackUpload } from './upload-timeouts.ts';
 
 export interface OriginResult {
@@ -85,7 +79,7 @@ export interface CancelHandle {
   cancel(): void;
 }
 
-/** Takes ownership of the permit. Never rejects. Returns null if the attempt was cancelled. */
+/** Takes ownership of the permit, unless it rejects with an error of the edge. Null if the attempt was cancelled. */
 export async function makeAttempt(
   ctx: RequestContext,
   pool: RuntimePool,
@@ -101,6 +95,8 @@ export async function makeAttempt(
   ctx.state.backend = backend.id;
   ctx.state.client.beginAttempt(startedAt);
   const era = enterCircuit(ctx, pool, backend, startedAt);
+  const count = <End extends AttemptEnding>(end: End, fault: Fault | null, endedAt: number) =>
+    countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end, fault });
   const controller = new AbortController();
   let isCancelled = false;
   if (cancelHandle !== null) {
@@ -113,7 +109,7 @@ export async function makeAttempt(
       backend.state.meter.recordLostRace(elapsedMs, endedAt);
       pool.state.hedgeDelay.record(backend.id, elapsedMs, endedAt);
       leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
-      countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: { type: 'given-up' }, fault: null });
+      count({ type: 'given-up' }, null, endedAt);
       const record = { backend: backend.id, kind, startedAt, endedAt, status: null } as const;
       ctx.recordAttempt({
         ...record,
@@ -170,14 +166,7 @@ export async function makeAttempt(
     if (end.type === 'responded') cancelBody(end.response, null);
     release();
     leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
-    return countAttempt(ctx, pool, {
-      backend,
-      kind,
-      startedAt,
-      endedAt,
-      end: UPLOAD_TOO_LARGE,
-      fault: 'client',
-    });
+    return count(UPLOAD_TOO_LARGE, 'client', endedAt);
   }
   const isRefused = end.type === 'responded' && isRefusalOf(pool, end.response);
   // A refusal is not a failure of the backend, and its short latency is not representative.
@@ -196,7 +185,7 @@ export async function makeAttempt(
     // The connect probe may have shown that the backend is down.
     const { fault } = explained.reach ? attributeHead(ctx, pool, explained, head.sentAt, endedAt) : head;
     if (fault === 'backend') reportFailure(ctx, pool, backend, explained);
-    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end: explained, fault });
+    return count(explained, fault, endedAt);
   }
   if (headOutcome !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
   trackRefusals(ctx, pool, backend, isRefused, endedAt);
@@ -234,7 +223,7 @@ export async function makeAttempt(
     const failure = upload?.isTooLarge() ? UPLOAD_TOO_LARGE : bodyFailure(isLate, idleMs);
     const fault = ctx.faultOf('bad-body');
     if (fault === 'backend') reportFailure(ctx, pool, backend, failure);
-    return countAttempt(ctx, pool, { backend, kind, startedAt, endedAt: edge.now(), end: failure, fault });
+    return count(failure, fault, edge.now());
   }
   if (!isBodyComplete(response, first)) markLongRunning();
   const times = { requestedAt: startedAt, receivedAt: endedAt };
@@ -248,14 +237,7 @@ export async function makeAttempt(
     isRefused,
     done,
   };
-  return countAttempt(ctx, pool, {
-    backend,
-    kind,
-    startedAt,
-    endedAt,
-    end: result,
-    fault: isRefused ? null : head.fault,
-  });
+  return count(result, isRefused ? null : head.fault, endedAt);
 }
 
 const UPLOAD_TOO_LARGE: AttemptFailure = {
@@ -304,39 +286,21 @@ export function recordAttempt(ctx: RequestContext, attempt: OriginAttempt, next:
   });
 }
 
-interface EndedAttempt {
-  readonly backend: { readonly id: string };
-  readonly kind: AttemptRecord['kind'];
-  /** Epoch ms. */
-  readonly startedAt: number;
-  readonly endedAt: number;
-  readonly end: (HeadEnd & { readonly isRefused?: boolean }) | { readonly type: 'given-up' };
-  readonly fault: Fault | null;
-}
+type AttemptEnding = OriginAttempt['end'] | { readonly type: 'given-up' };
+type EndedAttempt = Omit<OriginAttempt, 'end'> & { readonly end: AttemptEnding };
 
 /** Counts a finished attempt in telemetry and returns it. */
-function countAttempt<T extends EndedAttempt>(
-  ctx: RequestContext,
-  pool: { readonly name: string },
-  attempt: T,
-): T {
+function countAttempt<T extends EndedAttempt>(ctx: RequestContext, pool: RuntimePool, attempt: T): T {
   const { backend, kind, startedAt, endedAt, end, fault } = attempt;
   ctx.state.attempts++;
   ctx.state.fault = fault;
   const durationMs = endedAt - startedAt;
   const outcome = fault === null || fault === 'backend' ? outcomeOf(end) : 'given-up';
-  ctx.edge.telemetry.attempt({
-    pool: pool.name,
-    backend: backend.id,
-    kind,
-    outcome,
-    endedAt,
-    durationMs,
-  });
+  ctx.edge.telemetry.attempt({ pool: pool.name, backend: backend.id, kind, outcome, endedAt, durationMs });
   return attempt;
 }
 
-function outcomeOf(end: EndedAttempt['end']): AttemptOutcome {
+function outcomeOf(end: AttemptEnding): AttemptOutcome {
   switch (end.type) {
     case 'responded':
       if (end.isRefused) return 'refused';

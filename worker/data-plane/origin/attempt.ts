@@ -31,7 +31,7 @@ export type AttemptEnd = { readonly type: 'responded'; readonly response: Origin
 
 /**
  * `limit` aborts the signal when it expires, and keeps running after the headers have arrived. `timeoutReason` provides
- * the error's detail. Never rejects.
+ * the error's detail. Rejects only with an error of the edge itself.
  */
 export async function attemptOnce(
   limit: TimeLimit,
@@ -64,8 +64,13 @@ export function untilAborted(sent: Promise<OriginResponse>, signal: AbortSignal)
   });
 }
 
-/** Describes an error of `sendToOrigin`. */
+/** The runtime reports what a backend or the network does as a plain Error, and a wrong call as one of these. */
+export const isLocalError = (error: unknown): boolean =>
+  [TypeError, RangeError, ReferenceError, SyntaxError].some((type) => error instanceof type);
+
+/** Describes an error of `sendToOrigin`. Throws it again if it is the edge's own, so that no backend is blamed. */
 export function failureOf(error: unknown): AttemptFailure {
+  if (isLocalError(error)) throw error;
   if (error instanceof FailedByPlatform) {
     const { code, detail, status, isUnsent } = error.failure;
     return { type: 'failed', code, detail, status, ...(isUnsent ? { reach: 'unsent' } : {}) };

@@ -24,7 +24,8 @@ export async function exactHead({
   fields,
   wireFields,
 }: ResponseHead): Promise<Response | null> {
-  if (wireFields === null) return null;
+  // A Response cannot have an invalid status, which is the backend's failure and must not become the edge's.
+  if (wireFields === null || status < 200 || status > 599) return null;
   const lines = wireFields
     .filter(([name]) => !FRAMING.has(name))
     .map(([name, value]) => `${name}: ${value}\r\n`);

@@ -46,7 +46,8 @@ export async function sendBySocket(origin: OriginRequest, mayReuse = true): Prom
     ...socketRequest,
     handshake,
     body: body instanceof ArrayBuffer ? new Response(body).body : body,
-    bodyBytes: length === null ? null : Number(length),
+    // A Worker that has replaced the body may have left the original Content-Length.
+    bodyBytes: body instanceof ArrayBuffer ? body.byteLength : length === null ? null : Number(length),
     signal,
   }));
   const platform = switched ?? (await exactHead(head));

@@ -14,6 +14,7 @@ import {
   transportWithoutSocket,
 } from '../../../core/origins/transport.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { isLocalError } from './attempt.ts';
 import { canUpgradeNatively } from './native-websocket.ts';
 import { isBodyOfGet, type OriginRequest, type OriginResponse } from './origin-message.ts';
 import { sendByBinding } from './send-by-binding.ts';
@@ -70,9 +71,11 @@ function needsNewConnection({ request, backend, body, sentAt }: OriginRequest): 
   return !isWarm && !isBodyOfGet(request, body) && !isOnCloudflare(request);
 }
 
-/** Gives every failure, except a connection that did not open, the same message as fetch would. */
+/** Gives every failure of the backend, except a connection that did not open, the same message as fetch would. */
 function rethrowLikeFetch(error: unknown): never {
-  throw error instanceof SocketNotOpened ? error : new Error('Network connection lost.');
+  throw error instanceof SocketNotOpened || isLocalError(error)
+    ? error
+    : new Error('Network connection lost.');
 }
 
 /**

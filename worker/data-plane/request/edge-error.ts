@@ -86,6 +86,11 @@ export function bodyTooLarge(bytes: number | null, bytesMax: number): EdgeError 
   return { code: 'body-too-large', detail };
 }
 
+export function internalError(cause: unknown): EdgeError {
+  console.error('roundel: a request failed in the edge', cause);
+  return { code: 'internal', detail: 'Internal error: see the log for details' };
+}
+
 export function edgeError(request: Request, requestId: string, error: EdgeError): Response {
   const { title } = EDGE_ERRORS[error.code];
   const { status = EDGE_ERRORS[error.code].status, fields = [], relayed } = error;
