@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { documentDigest } from './adopt-config.ts';
-import { PROJECT_FILE } from './config-file.ts';
+import { PROJECT_FILE } from './config-bytes.ts';
 import { type InitialConfig, isMarked, readConfigFile } from './initial-config.ts';
 import { type Origins, originsConfig } from './origins-config.ts';
 import type { StartOptions } from './start-options.ts';

@@ -2,6 +2,8 @@
 import { readNamedFile, UnreadableFile } from '../support/named-file.ts';
 import { StartError } from '../support/start-error.ts';
 
+export const PROJECT_FILE = 'roundel.json';
+
 /** Throws a StartError. @param path resolved @param name for the message */
 export function configBytes(path: string, name: string): Uint8Array {
   try {

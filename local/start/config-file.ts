@@ -8,8 +8,6 @@ import { parseConfig } from '../../core/config/validate/parse-config.ts';
 import { StartError } from '../support/start-error.ts';
 import { configBytes } from './config-bytes.ts';
 
-export const PROJECT_FILE = 'roundel.json';
-
 export interface ConfigFile {
   /** As its author wrote it. */
   readonly document: unknown;

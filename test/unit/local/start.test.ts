@@ -1,4 +1,5 @@
 // The parts of the start command that need no process: its options, its configuration files, what it writes.
+import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,6 +21,18 @@ import { workerdConfig } from '../../../local/workerd/workerd-config.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-local-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+it('leaves the schema out of the supervisor, which would never get its memory back', () => {
+  const hook = `import { registerHooks } from 'node:module';
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });`;
+  const loadsZod = (file: string) =>
+    execFileSync(process.execPath, [
+      `--import=data:text/javascript,${encodeURIComponent(hook)}`,
+      join(import.meta.dirname, '../../../local/start', file),
+      '--version',
+    ]).includes('/node_modules/zod/');
+  expect([loadsZod('run-service.ts'), loadsZod('config-file.ts')]).toEqual([false, true]);
+});
 
 describe('options', () => {
   it('have the documented defaults', () => {
