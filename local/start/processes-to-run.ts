@@ -2,8 +2,6 @@
 // and memory. It falls back to one where processes cannot share a port.
 import { availableParallelism, totalmem } from 'node:os';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { clientOf } from '../workerd/call-edge.ts';
-import type { ServedEdge } from '../workerd/serve-edge.ts';
 import { canSharePorts } from '../workerd/shared-port.ts';
 
 /** What this process may use of the machine. */
@@ -54,11 +52,3 @@ function thisMachine(): Machine {
 /** True if a backend has a concurrency limit (`maxInFlight`), which only a single process can count exactly. */
 export const setsConcurrencyLimit = ({ pools = {} }: ConfigDocument): boolean =>
   Object.values(pools).some(({ backends = [] }) => backends.some(({ maxInFlight = 0 }) => maxInFlight > 0));
-
-/** The same for the current configuration, which the API may have changed. False if it cannot be read. */
-export async function hasConcurrencyLimit({ control }: Pick<ServedEdge, 'control'>): Promise<boolean> {
-  const current = await clientOf(control)
-    .config()
-    .catch(() => null);
-  return current !== null && setsConcurrencyLimit(current.config);
-}

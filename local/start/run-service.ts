@@ -42,7 +42,7 @@ import {
 } from './initial-config.ts';
 import { mockPorts, mocksOnDemand } from './mocks-on-demand.ts';
 import { checkDescriptorLimit, checkPorts } from './preflight.ts';
-import { hasConcurrencyLimit, processesToRun, setsConcurrencyLimit } from './processes-to-run.ts';
+import { processesToRun, setsConcurrencyLimit } from './processes-to-run.ts';
 import { reloadConfig } from './reload-config.ts';
 import { readDevVars, secretsOf, settingsIn } from './secrets.ts';
 import { handleForwardedSignals, handleSignals, type SignalHandlers } from './signals.ts';
@@ -260,7 +260,9 @@ async function start(options: StartOptions): Promise<void> {
       await edge.workerd.stop();
       throw error;
     }));
-  const isLimited = mayLimit && (await hasConcurrencyLimit({ control: withRetries(edge.control) }));
+  // The API may have changed the configuration.
+  const isLimited =
+    mayLimit && setsConcurrencyLimit((await configInUse({ control: withRetries(edge.control) })) ?? {});
   if (isLimited) {
     notify(
       'running one process: the configuration sets a concurrency limit ' +
