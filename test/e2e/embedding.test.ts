@@ -46,6 +46,7 @@ const ENTRY = `
       return new Request(request, { body });
     },
     replaced: (request) => new Request(request, { body: 'another body' }),
+    broken: (request) => new Request(request, { body: new ReadableStream({ pull: () => null.bug() }) }),
     overridden: (request) =>
       overriding(request, { url: request.url.replace('/old', '/new'), headers: new Headers(), cf: { clientIp: '${CLIENT_IP}' } }),
     read: async (request) => (await request.text(), request),
@@ -89,6 +90,8 @@ function configFor(backend: string) {
   const limited = [{ id: 'a', url: backend, maxInFlight: 1 }];
   const pools = {
     used: { backends: limited },
+    aborted: { backends: limited },
+    broken: { backends: limited },
     limited: { backends: limited },
     plain: { backends: limited },
     hedged: { backends: limited, hedge: { enabled: true, afterMs: 60_000 } },
@@ -253,6 +256,21 @@ it.each(['plain', 'hedged'])('holds no error of its own against the backend of a
   for (let i = 0; i < 10; i++) expect((await call(`/${pool}/bug-in-fetch`)).status).toBe(500);
   await expectFailuresOfEdge(pool, 10);
   expect(log.join('\n')).toContain('TypeError: a bug');
+});
+
+it("takes a bug in the Worker's own body stream for a failure of the edge", async () => {
+  expect((await call('/broken/form?as=broken', 'POST', 'short')).status).toBe(500);
+  await expectFailuresOfEdge('broken', 1);
+});
+
+it('still takes a body that the client breaks off for no failure', async () => {
+  const client = await openRaw(url);
+  client.send('POST /aborted/form HTTP/1.1\r\nHost: example.com\r\nContent-Length: 10\r\n\r\nhalf');
+  client.halfClose();
+  await client.end();
+  const counted = async () =>
+    (await admin<Traffic>('traffic')).routes.find(({ route }) => route === 'aborted');
+  expect(await waitUntil(counted)).toMatchObject({ requests: 1, failed: 0 });
 });
 
 it('runs on the oldest compatibility date that the guide names', () => {

@@ -17,6 +17,7 @@ import {
 import { StreamStalled } from '../../../runtime/read-stream.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { isLocalError } from '../origin/attempt.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
 import type { OriginBody } from '../origin/origin-message.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
@@ -54,6 +55,8 @@ export async function fetchOrigin(
   try {
     body = await bodyToSend(ctx, pool);
   } catch (error) {
+    if (isLocalError(error) && !ctx.request.signal.aborted)
+      return { type: 'failed', error: internalError(error) };
     const detail = `Cannot read the request body: ${error instanceof Error ? error.message : error}`;
     const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
     ctx.state.client.upload = 'aborted';
