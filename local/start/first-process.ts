@@ -169,7 +169,7 @@ export class FirstProcess {
       const onNextExit = (status: number | null, signal: string | null) => {
         reason ||= `the new process ended with ${signal ?? `status ${status}`}${causeIn(signal ? '' : stderr)}`;
         if (isOldGone || this.#current === next) finish(reason);
-        else send(old, { type: 'gone' });
+        else send(old, { type: 'failed' });
       };
       const collect = (data: string) => {
         stderr = (stderr + data).slice(-STDERR_CHARACTERS_MAX);

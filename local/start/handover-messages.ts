@@ -17,9 +17,12 @@ export type Message =
   | { readonly type: 'retired' }
   /** From the successor: the restart is complete, though perhaps without the changed configuration file. */
   | { readonly type: 'done'; readonly problem: string | null }
-  /** From the first process: the other side has exited, and so have its workerds. */
-  | { readonly type: 'gone' }
-  /** From the old one, after `gone`: it has the objects again. */
+  /**
+   * From the first process: the old one (`gone`) or the successor (`failed`) has exited, and so have its workerds. They
+   * differ because a successor may get `gone` when it is the old one of the next restart already.
+   */
+  | { readonly type: 'gone' | 'failed' }
+  /** From the old one, after `failed`: it has the objects again. */
   | { readonly type: 'resumed' }
   /** From the first process, for its signals. */
   | { readonly type: 'stop' | 'stop-at-once' | 'reload' };

@@ -31,7 +31,7 @@ export function offerHandover(
       send(link, { type: 'refused', reason: sentenceOf(error) }),
     );
   });
-  onMessage(link, 'gone', async () => {
+  onMessage(link, 'failed', async () => {
     await released;
     await supervisor.resume();
     send(link, { type: 'resumed' });
