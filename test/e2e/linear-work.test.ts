@@ -151,7 +151,13 @@ const USES: Readonly<Record<string, Use>> = {
   },
 };
 
-describe('the CPU time of a request', onlyIf(cpuMicros(process.pid) !== null, "needs Linux's /proc"), () => {
+/** With two processes, `product.pid` is not the one that handles requests. */
+const MEASURABLE = onlyIf(
+  cpuMicros(process.pid) !== null && Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1) === 1,
+  "reads the CPU time of one process from Linux's /proc",
+);
+
+describe('the CPU time of a request', MEASURABLE, () => {
   let origins: RawOrigin[];
   let product: Product;
   let paths = 0;
