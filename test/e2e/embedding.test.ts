@@ -31,8 +31,10 @@ const ENTRY = `
   export * from './worker.ts';
 
   const platformFetch = fetch;
+  let fetches = 0;
   globalThis.fetch = (url, init) => {
     if (String(url).includes('bug-in-fetch')) throw new TypeError('a bug');
+    if (String(url).includes('bug-in-third') && ++fetches % 3 === 0) throw new TypeError('a bug');
     return platformFetch(url, init);
   };
   const overriding = (request, own) =>
@@ -47,6 +49,11 @@ const ENTRY = `
     },
     replaced: (request) => new Request(request, { body: 'another body' }),
     broken: (request) => new Request(request, { body: new ReadableStream({ pull: () => null.bug() }) }),
+    failing: (request) => {
+      const body = request.body.pipeThrough(new TransformStream({ transform() { throw new Error('refused'); } }));
+      return new Request(request, { body });
+    },
+    longer: (request) => new Request(request, { body: 'y'.repeat(200_000) }),
     overridden: (request) =>
       overriding(request, { url: request.url.replace('/old', '/new'), headers: new Headers(), cf: { clientIp: '${CLIENT_IP}' } }),
     read: async (request) => (await request.text(), request),
@@ -95,6 +102,12 @@ function configFor(backend: string) {
     limited: { backends: limited },
     plain: { backends: limited },
     hedged: { backends: limited, hedge: { enabled: true, afterMs: 60_000 } },
+    racing: {
+      backends: ['a', 'b', 'c'].map((id) => ({ id, url: `${backend}/${id}`, maxInFlight: 1 })),
+      retry: { attemptsMax: 3 },
+      retryBudget: { min: 100 },
+      hedge: { enabled: true, afterMs: 200, max: 2 },
+    },
   };
   return {
     pools: {
@@ -263,6 +276,19 @@ it("takes a bug in the Worker's own body stream for a failure of the edge", asyn
   await expectFailuresOfEdge('broken', 1);
 });
 
+it.each([
+  ['failing', 5],
+  ['failing', 70_000],
+  ['replaced', 70_000],
+  ['longer', 70_000],
+])('does not blame the origin for a %s body of %i bytes', async (as, bytes) => {
+  const response = await call(`/form?as=${as}`, 'POST', LONG_BODY.slice(0, bytes));
+  expect(response).toMatchObject({
+    status: 500,
+    body: expect.stringContaining('Cannot read the request body'),
+  });
+});
+
 it('still takes a body that the client breaks off for no failure', async () => {
   const client = await openRaw(url);
   client.send('POST /aborted/form HTTP/1.1\r\nHost: example.com\r\nContent-Length: 10\r\n\r\nhalf');
@@ -271,6 +297,11 @@ it('still takes a body that the client breaks off for no failure', async () => {
   const counted = async () =>
     (await admin<Traffic>('traffic')).routes.find(({ route }) => route === 'aborted');
   expect(await waitUntil(counted)).toMatchObject({ requests: 1, failed: 0 });
+});
+
+it('frees the backend of a running hedge when the next hedge fails in the edge', async () => {
+  // If one backend still counted as busy, the second request would never make its third attempt.
+  for (let i = 0; i < 2; i++) expect((await call('/racing/held/bug-in-third')).status).toBe(500);
 });
 
 it('runs on the oldest compatibility date that the guide names', () => {

@@ -41,6 +41,8 @@ import { bodyToSend, notRepeatable } from './repetition.ts';
 
 export type OriginOutcome = OriginResult | { readonly type: 'failed'; readonly error: EdgeError };
 
+const BODY_BROKEN = 'Cannot read the request body: its stream failed, or differs from its Content-Length';
+
 /** Never rejects. */
 export async function fetchOrigin(
   ctx: RequestContext,
@@ -58,7 +60,7 @@ export async function fetchOrigin(
     if (isLocalError(error) && !ctx.request.signal.aborted)
       return { type: 'failed', error: internalError(error) };
     const detail = `Cannot read the request body: ${error instanceof Error ? error.message : error}`;
-    const code = error instanceof StreamStalled ? 'request-timeout' : 'origin-unreachable';
+    const code = error instanceof StreamStalled ? 'request-timeout' : 'internal';
     ctx.state.client.upload = 'aborted';
     ctx.state.fault = ctx.faultOf('closed');
     return { type: 'failed', error: { code, detail } };
@@ -245,6 +247,9 @@ class Attempts {
 function outcomeOf(ctx: RequestContext, pool: RuntimePool, { backend, end }: OriginAttempt): OriginOutcome {
   if (end.type === 'responded') return failIfRedirectLoop(ctx, end);
   const { fault, client } = ctx.state;
+  // A client that has aborted reads no response, so this one is for a stream of the Worker's own code.
+  if (client.upload === 'aborted')
+    return { type: 'failed', error: { code: 'internal', detail: BODY_BROKEN } };
   if (fault === 'client' && client.upload === 'running' && !ctx.request.signal.aborted)
     return { type: 'failed', error: { code: 'request-timeout', detail: end.detail } };
   const detail = `${pool.name}/${backend.id}: ${end.detail}`;

@@ -42,15 +42,16 @@ export function observedBody(
       reading = read().catch(() => 'failed' as const);
       const piece = await reading;
       if (isReleased) return;
-      if (piece === 'failed' || (piece === null && passedBytes < (lengthBytes ?? 0)))
+      if (piece === 'failed') return observer.onBroken();
+      passedBytes += piece?.byteLength ?? 0;
+      if (lengthBytes !== null && (piece === null ? passedBytes < lengthBytes : passedBytes > lengthBytes))
         return observer.onBroken();
-      if (piece !== null && !observer.allows(passedBytes + piece.byteLength)) return;
+      if (piece !== null && !observer.allows(passedBytes)) return;
       observer.onWaitFor('origin');
       if (piece === null) {
         observer.onSent();
         return writer.close();
       }
-      passedBytes += piece.byteLength;
       await writer.write(piece);
     }
   }
