@@ -92,6 +92,10 @@ describe('roundel bench choose', () => {
     expect(await poolOf()).toBe('example');
     write({});
     expect(await poolOf()).toBe('example');
+    // A log says nothing about the example's backends.
+    writeFileSync(join(folder, 'own.log'), '{"url":"/"}\n');
+    const refused = await start('--access-log', 'own.log', '--json').result;
+    expect(JSON.parse(refused.stdout).error.message).toContain('--config');
     write({ shop: { backends: backendsAt('http://app.invalid') } });
     expect(await poolOf()).toBe('shop');
   });

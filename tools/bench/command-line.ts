@@ -85,7 +85,7 @@ function replay(flags: Flags & ReplayFlags): void {
 
 async function choose(flags: Flags & ChooseFlags): Promise<void> {
   const report = await runChoose({ ...flags, progress }, flags, folder);
-  const summary = `strategies for pool ${report.pool} of ${report.config}`;
+  const summary = `strategies for pool ${report.pool}${report.config && ` of ${report.config}`}`;
   const [table, plots] = [chooseText(report), choosePlots(report)];
   show(flags, [{ name: 'choose', summary, report, table, plots, numbers: [], isTextFirst: true }]);
   if (!report.error) return;

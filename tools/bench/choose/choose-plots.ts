@@ -20,7 +20,7 @@ export function choosePlots({ rows, live }: ChooseReport): Plot[] {
   const latency = (name: 'p50' | 'p99', share: string): DotPlot => ({
     ...byScenario((cell) => (cell.failureRatio < FAILING ? cell[`${name}Ms`] : null) ?? mark.value),
     title: `${name} latency`,
-    sentence: `${share} of the requests are faster than this. Further left is better. Beyond the red line, the load is not served.`,
+    sentence: `${share} of the requests are faster than this. Further left is better. The marks beyond the red line have no latency: the load is not served.`,
     axis: { label: 'ms', scale: 'log', mark },
   });
   const plots: (DotPlot | false)[] = [

@@ -54,7 +54,7 @@ function inputLines(report: ChooseReport): string[] {
     'service time': `mean ${range('serviceMs')} ms ${sourceText(sources.service, '--service-ms')}`,
     '': `p99 ${range('serviceP99Ms')} ms ${sourceText(sources.serviceP99, '--service-p99-ms')}`,
     concurrency: `${range('concurrency')} per backend ${sourceText(sources.concurrency, '--concurrency')}`,
-    isolates: `${report.isolates} ${sourceText(sources.isolates, '--isolates')}`,
+    isolates: `${report.isolates}: copies of Roundel that balance independently ${sourceText(sources.isolates, '--isolates')}`,
     'hash key': `${key.join(', ')}${keys} ${sourceText(sources.keys, '--access-log')}`,
   };
   return [...wrapped(pool), ...termLines(inputs)];
@@ -105,7 +105,7 @@ function tableLines(report: ChooseReport): string[] {
       rare.length > 0 && `up to ${percentText(Math.max(...rare))} of the requests where a latency is shown`,
     precision:
       errors.length > 0 &&
-      `p99 ± ${percentText(median(errors))}, at worst ± ${percentText(Math.max(...errors))} (95 % confidence, ${replications} runs of ${numberText(requests)} requests)`,
+      `a typical p99 is within ± ${percentText(median(errors))}, the least precise within ± ${percentText(Math.max(...errors))} (95 % confidence, ${replications} runs of ${numberText(requests)} requests)`,
   };
   const moved = ({ keysMovedRatio }: Row) => (keysMovedRatio === null ? '–' : shareText(keysMovedRatio));
   return [
@@ -194,7 +194,7 @@ function recommendationLines(report: ChooseReport): string[] {
     ...(verdict === 'change'
       ? [
           '',
-          ...wrapped(`In ${config}, set pools.${pool}.strategy to:`),
+          ...wrapped(`${config ? `In ${config}, set pools.${pool}.` : "Set such a pool's "}strategy to:`),
           '',
           oneLine.length <= COLUMNS ? oneLine : json,
         ]
@@ -205,10 +205,10 @@ function recommendationLines(report: ChooseReport): string[] {
 export function chooseText(report: ChooseReport): string {
   const parts = [
     inputLines(report),
+    report.notes.flatMap((note) => wrapped(note, 'Note: ')),
     tableLines(report),
     report.live ? liveLines(report, report.live) : [],
     report.error ? wrapped(`${report.error.message}. The simulation above is complete.`) : [],
-    report.notes.flatMap((note) => wrapped(note, 'Note: ')),
     recommendationLines(report),
   ];
   return parts

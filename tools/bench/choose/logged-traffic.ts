@@ -69,14 +69,16 @@ export function readTraffic(
     const destination = router.route(entry);
     if (destination === null || destination === 'static' || destination.pool !== pool) continue;
     const { at, own, target, fields, clientIp, status, duration } = entry;
-    if (own?.cache === 'hit') {
+    const isServed = status >= 200 && status < 499;
+    // A request that failed or was aborted may have reached a backend without getting its response.
+    if (own?.cache === 'hit' || (duration === 'no-backend' && isServed)) {
       count.hits++;
       continue;
     }
     if (!own && destination.route.cache.enabled) count.maybeHits++;
     count.unsampled += own && own.sampleRatio > 0 ? 1 / own.sampleRatio : 1;
     // WebSockets (101), aborts (499), failures and streams that outlast the timeout say nothing about a backend's work.
-    if (duration && status >= 200 && status < 499 && duration.ms <= attemptMs) {
+    if (duration && duration !== 'no-backend' && isServed && duration.ms <= attemptMs) {
       const backend = own?.backend ?? '';
       if (!durationsMs.has(backend)) durationsMs.set(backend, []);
       durationsMs.get(backend)?.push(duration.ms);
@@ -89,7 +91,9 @@ export function readTraffic(
   if (count.all === 0) throw new InputError(`Cannot use ${name}: it has no requests`);
   if (lines.length === 0) {
     const why =
-      count.hits > 0 ? 'the cache served them all' : '--host and --scheme stand in for what lines lack';
+      count.hits > 0
+        ? 'the cache or the proxy served them all'
+        : '--host and --scheme stand in for what lines lack';
     throw new InputError(
       `Cannot use ${name}: none of its ${counted(count.all, 'line')} reaches pool ${pool} (${why})`,
     );
@@ -109,7 +113,7 @@ export function readTraffic(
     lines.length < FEW_REQUESTS &&
       `The log has only ${counted(lines.length, 'request')} for this pool. They are repeated, so its rate and keys may not be typical.`,
     count.skipped > 0 && `Lines of the log that are no valid requests were skipped: ${count.skipped}.`,
-    count.hits > 0 && `Cache hits in the log were left out: ${count.hits}.`,
+    count.hits > 0 && `Cache hits and other requests that reached no backend were left out: ${count.hits}.`,
     count.maybeHits > 0 &&
       'The log does not say what the cache would serve, so all its requests count. Give the rate of misses with --rate.',
     sampling > 1 && `The log is sampled, so its rate was multiplied by ${numberText(sampling)}.`,

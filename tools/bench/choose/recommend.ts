@@ -169,7 +169,7 @@ function suitable(model: Model, rows: readonly Row[], needsKeys: boolean) {
     unweighted.length > 0 &&
       `Not considered, since the weights would have no effect: ${listText(unweighted)}.`,
     hashing.length > 0 &&
-      'Hashing strategies were not considered. If your backends hold caches or sessions, name their key with --key.',
+      'Hashing is only recommended if your backends hold caches or sessions. If so, name their key with --key.',
   ];
   return {
     own: balancing.length > 0 ? balancing : hashing,

@@ -31,6 +31,7 @@ import type { RunLength } from './trace.ts';
 export interface ChooseReport {
   readonly lab: 'choose';
   readonly environment: Environment;
+  /** Empty for the example pool. */
   readonly config: string;
   readonly pool: string;
   /** Those in rotation. */
@@ -84,6 +85,10 @@ export async function runChoose(
   const isAsked = (flags.config ?? flags.pool ?? url) !== undefined;
   const own = isAsked || existsSync(resolve(folder, file)) ? readConfig(resolve(folder, file), file) : null;
   const config = own && (isAsked || Object.keys(own.pools).length > 0) ? own : configOf('example', EXAMPLE);
+  if (config !== own && accessLog !== undefined)
+    throw new InputError(
+      "--access-log needs your pool: name a configuration with --config. `roundel config get` prints a running server's",
+    );
   const name = poolNameIn(config, flags.pool);
   if (url !== undefined) progress('choose: reading the statistics of the deployment');
   const measured = url === undefined ? null : await measurePool({ ...flags, url }, name);
@@ -100,7 +105,7 @@ export async function runChoose(
   const log = accessLog === undefined ? null : readFrom(accessLog);
   const report = await compareOn(config, name, flags, options, log, measured);
   const example = `This folder has no ${file} with a pool, so this is an example. Name your own file with --config.`;
-  return { ...report, config: file, notes: [...(config === own ? [] : [example]), ...report.notes] };
+  return config === own ? { ...report, config: file } : { ...report, notes: [example, ...report.notes] };
 }
 
 /** A configuration that sends every request to this pool. */

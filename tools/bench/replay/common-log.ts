@@ -7,9 +7,9 @@ import { REQUEST_LINE, type ReadLine, unescaped } from './raw-request.ts';
 /** who [time] "request" status bytes, and in the combined format also "referer" "agent". */
 const LINE =
   /^(.*?) ?\[([^\][]{0,64})\] "((?:[^"\\]|\\.)*)" (\d{3}|-) (\d+|-)(?: "((?:[^"\\]|\\.)*)" "((?:[^"\\]|\\.)*)")?/;
-/** Durations without a name, after those fields: of HAProxy, of Traefik, and nginx's unless no upstream time follows. */
+/** Durations without a name, after those fields: HAProxy's, Traefik's, nginx's for its own response, and its others. */
 const UNNAMED =
-  /^ \d+ \d+ (?:"[^"]*" ){3}(?:-?\d+ ){3}(?<Tr>\d+) |[^-]" (?<request_duration_in_ms>\d+)ms$| "?(?<request_time>\d{1,5}\.\d{3})"?(?: (?!"?-)|$)/;
+  /^ \d+ \d+ (?:"[^"]*" ){3}(?:-?\d+ ){3}(?<Tr>\d+) |[^-]" (?<request_duration_in_ms>\d+)ms$| "?0\.000"?(?: \[[^\]]*\]){0,2} "?(?<urt>-)| "?(?<request_time>\d{1,5}\.\d{3})"?(?: (?!"?-)|$)/;
 const NAMED = /\b(\w+)="?([^\s"]*)/g;
 const HOST = /^[\w-]+(?:\.[\w-]+)*\.?(?::\d+)?$/;
 

@@ -1,6 +1,6 @@
 // A request as a log describes it, before its URL is parsed, and the escapes that servers use in fields.
 import type { Fields } from '../../../core/http/fields.ts';
-import type { Duration } from './log-duration.ts';
+import type { LoggedDuration } from './log-duration.ts';
 
 export type Scheme = 'http' | 'https';
 
@@ -22,7 +22,7 @@ export interface RawRequest {
   readonly fields: Fields;
   /** In milliseconds since the epoch; null if the log does not have it. */
   readonly at: number | null;
-  readonly duration: Duration | null;
+  readonly duration: LoggedDuration;
   readonly own?: OwnLine;
 }
 

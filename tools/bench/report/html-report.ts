@@ -104,9 +104,9 @@ export function htmlReport(environment: Environment, sections: readonly Section[
   const title = TITLE + sections.map(({ name }) => name).join(', ');
   return (
     `${HEAD}${escaped(title)}</title><style>${STYLE}</style></head><body><h1>${escaped(title)}</h1>` +
-    '<p class="soft">Every figure comes from the command below. With the same seed, simulated figures come out the same; measured ones differ from run to run.</p>' +
-    environmentHtml(environment) +
+    '<p class="soft">Every figure comes from the command at the end. With the same seed, simulated figures come out the same; measured ones differ from run to run.</p>' +
     sections.map(section).join('') +
+    `<h2>This run</h2>${environmentHtml(environment)}` +
     '</body></html>\n'
   );
 }

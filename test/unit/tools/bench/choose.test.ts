@@ -300,6 +300,16 @@ describe('an access log', () => {
     expect([rate, new Set(traffic.keys)]).toEqual([200, new Set(['/busy'])]);
   });
 
+  it("counts a backend's failures in the rate, but not the proxy's own responses", () => {
+    const second = (i: number) => [
+      `${line(i, '/page')} urt="0.200"`,
+      `${line(i, '/logo.png')} urt="-"`,
+      `${line(i, '/slow').replace(' 200 ', ' 499 ')} urt="-"`,
+    ];
+    const { rate, traffic } = read(Array.from({ length: 10 }, (_, i) => second(i)).flat());
+    expect([rate, new Set(traffic.keys)]).toEqual([2, new Set(['/page', '/slow'])]);
+  });
+
   it('has the rate before sampling', () => {
     const own = (sampleRatio: number) =>
       Array.from({ length: 10 }, (_, i) =>
@@ -354,6 +364,17 @@ describe('an access log', () => {
     expect(slower(400, 400)).toEqual([200, 600]);
     expect(slower(400, 10)).toEqual([205, 205]);
     expect(slower(40, 400)).toEqual([400, 400]);
+  });
+
+  it("comes before a deployment's latencies, unless it has no durations", () => {
+    const service = { meanMs: 70, spread: 1 };
+    const measured = { rate: 5, discovered: [], service, services: new Map(), basis: 'measured' };
+    const timesOf = (lines: string[]) => {
+      const { model, sources } = buildModel(config, 'web', {}, read(lines), measured);
+      return [sources.service, ...model.servers.map(({ meanMs }) => meanMs)];
+    };
+    expect(timesOf(timed(10, () => ({ durationMs: 500 })))).toEqual(['log', 500, 500]);
+    expect(timesOf([line(0, '/a')])).toEqual(['measured', 70, 70]);
   });
 
   it('yields to service times that are given, and may have none', () => {

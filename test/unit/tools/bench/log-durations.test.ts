@@ -56,6 +56,14 @@ it.each([
   ['a collapsed request', json({ durationMs: 150, attempts: 0 })],
   ["Roundel's retry", json({ durationMs: 150, attempts: 2 })],
   ["nginx's retry", combined('rt=0.158 uht="0.001, 0.150"')],
+  ["Traefik's own response", combined('7 "web@docker" "-" 0ms')],
+  ['a download', combined('rt=8.158 urt="8.157"', 9e6)],
+  ['an event stream', caddy('text/event-stream')],
+])('reads none from %s', (_, text) => {
+  expect(durationOf(text)).toBeNull();
+});
+
+it.each([
   ["nginx's hit", combined('rt=0.000 uct="-" uht="-" urt="-"')],
   ['the same without names', combined('0.000 - .')],
   ['the same in JSON', json({ request_time: '0.000', upstream_response_time: '' })],
@@ -63,9 +71,7 @@ it.each([
   ["CloudFront's hit", w3c(CLOUDFRONT, 'Hit 0.002 0.002')],
   ["Cloudflare's hit", json({ OriginResponseDurationMs: 0 })],
   ["HAProxy's own response", haproxy('0/-1/-1/-1/0')],
-  ["Traefik's own response", combined('7 "web@docker" "-" 0ms')],
-  ['a download', combined('rt=8.158 urt="8.157"', 9e6)],
-  ['an event stream', caddy('text/event-stream')],
-])('reads none from %s', (_, text) => {
-  expect(durationOf(text)).toBeNull();
+  ["ingress-nginx's own response", combined('182 0.000 [default-web-80] [] - - - - 2479')],
+])('sees that no backend served %s', (_, text) => {
+  expect(durationOf(text)).toBe('no-backend');
 });
