@@ -211,6 +211,8 @@ describe('the paths of the admin API', () => {
     ['POST', '/v1/pools/web/backends', 404, null, 'PUT /_roundel/v1/pools/web/backends/ID'],
     ['POST', '/v1/pools/web/backends/', 404, null, 'PUT /_roundel/v1/pools/web/backends/ID'],
     ['DELETE', '/v1/pools/web/backends', 404, null, 'DELETE /_roundel/v1/pools/web/backends/ID'],
+    ['GET', '/v1/pools/web/backends', 404, null, 'GET /_roundel/v1/pools/web?'],
+    ['GET', '/v1/pools/web/', 404, null, 'GET /_roundel/v1/pools/web?'],
     ['POST', '/v1/pools', 405, 'GET, HEAD', 'PUT /_roundel/v1/pools/ID'],
     ['POST', '/v1/backups/held', 405, 'GET, HEAD', 'PUT /_roundel/v1/backups/held/ID'],
     ['PUT', '/v1/kv/sessions', 405, 'GET, HEAD, POST', 'PUT /_roundel/v1/kv/sessions/ID'],

@@ -19,15 +19,21 @@ export function noOperation(
       headers: { allow },
     });
   }
-  const hint = suggestion ?? hintFor(prefix, rawPath);
+  // A collection without an endpoint of its own is a part of its parent.
+  const parent = rawPath.replace(/\/[^/]*$/, '');
+  const isInParent = method === 'GET' && methodsAt(operations, parent).includes('GET');
+  const hint =
+    hintFor(prefix, rawPath) ??
+    (isInParent ? `did you mean GET ${prefix}${parent}?` : suggestion) ??
+    `${prefix}/openapi.json lists the endpoints, and takes the same token`;
   return new Problem('not-found', `No endpoint at ${prefix}${rawPath}: ${hint}`);
 }
 
-function hintFor(prefix: string, rawPath: string): string {
+function hintFor(prefix: string, rawPath: string): string | null {
   if (/^\/v1\/kv\/[^/]+\/[^/]*\/./.test(rawPath)) return 'write a "/" within a key as %2F';
   if (/^\/v1\/(config\/)?routes(\/|$)/.test(rawPath))
     return `to change a route, edit the response of GET ${prefix}/v1/config, and PUT it there`;
-  return `${prefix}/openapi.json lists the endpoints`;
+  return null;
 }
 
 function methodsAt(operations: readonly Operation[], rawPath: string): string[] {
