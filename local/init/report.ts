@@ -47,7 +47,7 @@ export function reportOf(
       ? `To deploy (needs the Workers Paid plan) with the data in ${home}, which cannot change later:`
       : 'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml to the region nearest to your\n' +
         'origins. The default is enam, and it cannot change later. Then:',
-    indented([deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
+    indented(['npx wrangler login', deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
   ];
   return `${paragraphs.filter(Boolean).join('\n\n')}\n`;
 }

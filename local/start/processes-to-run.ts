@@ -28,7 +28,8 @@ export async function processesToRun(
   const processes = wanted ?? suitable(machine);
   if (processes === 1 || (await machine.canSharePorts())) return processes;
   const instead = wanted === null ? `, on one of ${machine.cores} cores` : ` instead of ${processes}`;
-  notify(`running one process${instead}: sharing a port needs Linux or FreeBSD, and Node 22.12 or newer`);
+  const needs = `Node 22.12 or newer (this is ${process.version}), on Linux or FreeBSD`;
+  notify(`running one process${instead}: several need ${needs}`);
   return 1;
 }
 

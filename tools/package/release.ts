@@ -7,6 +7,9 @@ import { repository } from '../../local/support/repository.ts';
 import { commitRelease } from './commit-release.ts';
 
 const [branch = 'release'] = process.argv.slice(2);
+// A commit needs an author. Git says how to set one, before the build has taken its time.
+if (spawnSync('git', ['var', 'GIT_AUTHOR_IDENT'], { cwd: repository, stdio: ['ignore', 'ignore', 2] }).status)
+  process.exit(1);
 const folder = mkdtempSync(join(tmpdir(), 'roundel-pack-'));
 try {
   const { status } = spawnSync('npm', ['pack', '--silent', '--pack-destination', folder], {

@@ -9,6 +9,7 @@ import { configOfOrigins } from '../../../local/start/choose-config.ts';
 import { pointsAtMocks } from '../../../local/start/mocks-on-demand.ts';
 import type { Origins } from '../../../local/start/origins-config.ts';
 import { parseStartOptions, type StartOptions } from '../../../local/start/start-options.ts';
+import { welcome } from '../../../local/start/welcome.ts';
 
 let state = '';
 beforeEach(() => {
@@ -83,6 +84,17 @@ it.each([
     ({ hostHeader }: { hostHeader?: string }) => hostHeader ?? (passHost ? 'visitor' : 'own'),
   );
   expect(hosts).toEqual(expected);
+});
+
+it.each([
+  ['3000 --origin a.example', ["the visitor's Host", 'the Host a.example']],
+  ['3000 --origin a.example --no-pass-host', ['its own Host', 'its own Host']],
+  ['3000 --host-header www.example', ['the Host www.example']],
+])('the start with --origin %s prints %j', (line, expected) => {
+  const origins = { pool: configOf(`--origin ${line}`).pools.web, advice: [] };
+  const edge = { prefix: '/_roundel', redisPort: null };
+  const input = { edge, url: '', adminToken: '', settings: {}, isDemo: false, file: null, origins };
+  expect(welcome(input).match(/(?<= gets ).*?(?= \(|$)/gm)).toEqual(expected);
 });
 
 it('expects the certificate of the virtual host at an address', () => {
