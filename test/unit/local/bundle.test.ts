@@ -83,7 +83,7 @@ describe('its source map', () => {
       // The quote before the text, counted from 1.
       return `${line + 1}:${lines[line]?.indexOf(message)}`;
     };
-    const source = 'worker/data-plane/handle-request.ts';
+    const source = 'worker/data-plane/request/edge-error.ts';
     const minified = `index.js:${positionIn(file)}`;
     const original = `${source}:${positionIn(join(repository, source))}`;
     const rewrite = sourceFrames({ folder: dirname(file), modules: ['index.js', 'unmapped.js'] });
