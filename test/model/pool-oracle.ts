@@ -22,6 +22,7 @@ export function* pools({
   heldMember,
   affinityCookie,
   isHit,
+  headers: responseHeaders,
 }: Case): Faults {
   const serving = poolsOf(route, heldPool);
   for (const { pool, member, headers } of deliveries) {
@@ -32,12 +33,16 @@ export function* pools({
       yield `unlisted member: ${member} of ${pool}`;
   }
 
-  // A failure pins no client to its backend.
-  const isFetched = source?.requestId === request.id && !isHit && source.reply.status < 500;
-  const affinity = isFetched ? POOLS[source.pool]?.affinity : undefined;
+  // A backend that sends the response or confirms it pins the client, unless it fails.
+  const isConfirmed = responseHeaders['cache-status']?.includes('fwd-status=304');
+  const served = isConfirmed
+    ? deliveries.find(({ reply, headers }) => reply.status === 304 && !headers['roundel-mirror'])
+    : source?.requestId === request.id && source;
+  const pinning = served && !isHit && served.reply.status < 500 ? served : undefined;
+  const affinity = pinning && POOLS[pinning.pool]?.affinity;
   const [hostname = ''] = normalHost(request).split(':');
   const attributes = affinity &&
-    (heldPool !== source?.pool || heldMember !== source?.member) && [
+    (heldPool !== pinning?.pool || heldMember !== pinning?.member) && [
       'HttpOnly',
       `Max-Age=${affinity.ttlSeconds}`,
       'Path=/',
