@@ -5,7 +5,7 @@ import type { Explained } from '../../core/api/explain.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { type Product, startProduct } from '../support/product.ts';
+import { fromClient, type Product, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type EdgeRequest, requestEdge } from './request-edge.ts';
 
@@ -187,7 +187,8 @@ describe('a fallback pool', () => {
     for (let i = 0; i < 30; i++) await send('probed.test', { path: `/broken/v${i % 3}?n=${i}` });
     expect(requestCounts()).toEqual([15, 15, 0, 0]);
     // One client alone ejects no backend whose probes pass.
-    for (let i = 3; i < 7; i++) await send('probed.test', { path: `/broken/v${i}`, from: `127.0.0.${i}` });
+    for (let i = 3; i < 7; i++)
+      await send('probed.test', { path: `/broken/v${i}`, headers: fromClient(`192.0.2.${i}`) });
     await send('probed.test');
     expect(requestCounts()).toEqual([17, 17, 1, 0]);
   });

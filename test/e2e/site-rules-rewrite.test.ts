@@ -14,7 +14,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { explanationText, type Output } from '../../local/admin/inspect.ts';
 import { previewPurge, purge } from '../../local/admin/purge.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { fromClient, type Product, startProduct } from '../support/product.ts';
+import { defaultWorld, fromClient, type Product, startProduct } from '../support/product.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
 import { waitUntil } from '../support/wait-until.ts';
 import { type EdgeRequest, problemOf, requestEdge } from './request-edge.ts';
@@ -339,6 +339,8 @@ describe('purges and invalidations', () => {
     (await product.admin('/cloudflare/client/v4/zones/z/purge_cache', { method: 'POST', json })).json();
   const purgeMethod = (path: string, method = 'PURGE') =>
     send(path, { method, headers: fromClient('192.0.2.7') });
+  // The emulation of Cloudflare's network is a Node server, which does not know the method BAN.
+  const BAN = defaultWorld === 'plain' ? 'BAN' : 'PURGE';
   const open = { cache: { purgeAllow: ['192.0.2.7'] } };
   const routes = [
     { ...DOWNLOADS, match: { paths: ['/dl/*'], methods: ['GET', 'PUT'] } },
@@ -363,7 +365,7 @@ describe('purges and invalidations', () => {
     ['the prefix', '/dl/a.zip', '/files/a.zip', () => prefixes('/dl/')],
     ['the prefix of a fixed path', '/app/a/b?c', '/index.html', () => prefixes('/app/a/')],
     ['PURGE', '/dl/a.zip', '/files/a.zip', () => purgeMethod('/dl/a.zip')],
-    ['BAN', '/dl/a.zip', '/files/a.zip', () => purgeMethod('/dl/.*', 'BAN')],
+    ['a pattern', '/dl/a.zip', '/files/a.zip', () => purgeMethod('/dl/.*', BAN)],
     [
       "Cloudflare's files",
       '/dl/a.zip',

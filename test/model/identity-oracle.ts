@@ -1,5 +1,6 @@
 // What `forwardAuth` promises besides access: each service is asked itself and learns the true client, origins learn the
 // true user, and only public pages are shared.
+import { defaultWorld } from '../support/product.ts';
 import type { Case, Faults } from './cases.ts';
 import { IDENTITY_HEADER } from './credential-names.ts';
 import { listedMemberIn } from './discovery.ts';
@@ -19,7 +20,9 @@ export function* authRequests({ request, period, guards, possibleGuards, questio
       yield `service not asked: ${forwardAuth.pool} for ${id}`;
   }
   // A route that does not trust the proxy takes it for the client, unless it is on loopback and sends CF-Connecting-IP.
-  const peer = (request.peer === LOCAL_PROXY && request.headers['cf-connecting-ip']) || request.peer;
+  // Cloudflare overwrites that header.
+  const isLocal = request.peer === LOCAL_PROXY && defaultWorld === 'plain';
+  const peer = (isLocal && request.headers['cf-connecting-ip']) || request.peer;
   const clients = possibleGuards.map(({ request: { trustedProxies } }) =>
     trustedProxies.includes(request.peer) ? request.user.address : peer,
   );
