@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { build } from 'esbuild';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -13,6 +12,7 @@ import type { Status } from '../../core/api/status.ts';
 import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
 import { repository } from '../../local/support/repository.ts';
 import { COMPATIBILITY_DATE_MIN } from '../../runtime/compatibility-date.ts';
+import { bundleExample } from '../support/bundle-example.ts';
 import { type LocalServer, startLocalServer } from '../support/local-server.ts';
 import { openRaw, rawExchange } from '../support/raw-http.ts';
 import { waitUntil } from '../support/wait-until.ts';
@@ -134,23 +134,8 @@ beforeAll(async () => {
       socket.on('message', (data) => socket.send(`echo ${data}`)).on('error', () => {}),
     ),
   );
-  const contents = JSON.stringify(configFor(origin.url));
-  const { outputFiles } = await build({
-    stdin: { contents: ENTRY, resolveDir: FOLDER },
-    bundle: true,
-    write: false,
-    format: 'esm',
-    target: 'es2024',
-    external: ['cloudflare:*'],
-    alias: { roundel: join(repository, 'worker/library.ts') },
-    plugins: [
-      {
-        name: 'local-origin',
-        setup: ({ onLoad }) => onLoad({ filter: /roundel\.json$/ }, () => ({ contents, loader: 'json' })),
-      },
-    ],
-  });
-  script = outputFiles[0]?.text ?? '';
+  const config = JSON.stringify(configFor(origin.url));
+  script = await bundleExample(FOLDER, ENTRY, config);
   runtime = start(COMPATIBILITY_DATE_MIN);
   url = (await runtime.unsafeGetDirectURL()).origin;
   await waitUntil(async () => (await call('/')).status === 200);

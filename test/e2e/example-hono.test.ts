@@ -1,7 +1,6 @@
 // docs/examples/hono on Miniflare, with its own wrangler.jsonc, and what the same Worker says if bindings are missing.
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { build } from 'esbuild';
+import { join } from 'node:path';
 import { convertV4MiniflareOptions, Miniflare } from 'miniflare';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { Status } from '../../core/api/status.ts';
@@ -9,6 +8,7 @@ import { OBJECT_BINDINGS } from '../../core/directory/jurisdiction.ts';
 import { MISSING_BINDINGS_ADVICE } from '../../core/directory/missing-bindings.ts';
 import { readWranglerConfig } from '../../local/bundle/wrangler-config.ts';
 import { repository } from '../../local/support/repository.ts';
+import { bundleExample } from '../support/bundle-example.ts';
 import { type LocalServer, startLocalServer } from '../support/local-server.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
@@ -31,26 +31,8 @@ beforeAll(async () => {
   origin = await startLocalServer(({ url }, response) =>
     response.writeHead(200, { 'cache-control': 'max-age=600' }).end(`origin ${url}`),
   );
-  const contents = read('roundel.json').replace('https://origin.example.com', origin.url);
-  const { outputFiles } = await build({
-    stdin: { contents: ENTRY, resolveDir: FOLDER },
-    bundle: true,
-    write: false,
-    format: 'esm',
-    target: 'es2024',
-    external: ['cloudflare:*'],
-    alias: { roundel: join(repository, 'worker/library.ts') },
-    plugins: [
-      {
-        name: 'local-origin',
-        setup: ({ onLoad }) =>
-          onLoad({ filter: /roundel\.json$/ }, ({ path }) =>
-            dirname(path) === FOLDER ? { contents, loader: 'json' } : undefined,
-          ),
-      },
-    ],
-  });
-  script = outputFiles[0]?.text ?? '';
+  const config = read('roundel.json').replace('https://origin.example.com', origin.url);
+  script = await bundleExample(FOLDER, ENTRY, config);
 });
 afterAll(() => origin?.stop());
 

@@ -8,6 +8,7 @@ const ROW = 24;
 /** The height of each further line of a label. */
 const LINE = 14;
 const CHARACTER = 6.9;
+/** The height over which a row's series are spread, so that equal values do not hide one another. */
 const SPREAD = 12;
 /** Labels may take this part of the width, in as many lines as they need. */
 const LABEL_WIDTH = WIDTH / 2 - 14;
@@ -40,7 +41,6 @@ export function dotPlotSvg({ title, axis, series, rows }: DotPlot): string {
     const dots = known.map(({ value, k }, n) => {
       const isBound = row.areLowerBounds?.[k] === true;
       const figure = value === beyond?.value ? beyond.label : `${isBound ? '≥ ' : ''}${tickText(value)}`;
-      // Each series has a height of its own, so that equal values do not hide one another.
       const dotY = y + (SPREAD * (k - (series.length - 1) / 2)) / series.length;
       return dot(positions[n] as number, dotY, k, `${row.label}, ${series[k] ?? ''}: ${figure}`, isBound);
     });
