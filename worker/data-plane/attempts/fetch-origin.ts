@@ -37,7 +37,7 @@ import { acquirePermit, acquirePermitAfterRefusal, acquireRetryPermit, type Perm
 import { reportFallback } from './pool-events.ts';
 import { isFull, mustWait, noPermitError, waitForPermit } from './pool-queue.ts';
 import { failIfRedirectLoop } from './redirect-loop.ts';
-import { bodyToSend, notRepeatable } from './repetition.ts';
+import { bodyToSend, canResend, notRepeatable } from './repetition.ts';
 
 export type OriginOutcome = OriginResult | { readonly type: 'failed'; readonly error: EdgeError };
 
@@ -180,7 +180,7 @@ class Attempts {
       policy: this.#firstPool.config.retry,
       sent: this.#sentToEarlierPools + this.#tried.length - this.#refusals,
       notRepeatable: this.#notRepeatableReason,
-      isUnsent: failure?.reach === 'unsent' && !(this.#outbound.body instanceof ReadableStream),
+      isUnsent: failure?.reach === 'unsent' && canResend(this.#outbound.body),
       isBackendOut: failure?.reach !== undefined || failure?.isPassedOver === true,
       budgetLeft: this.#firstPool.state.retryBudget.remaining(nowMs),
       refusalPolicy: pool.config.refusals,

@@ -38,6 +38,11 @@ export async function bodyToSend(
   return (await readStream(body, { idleMs: idleLimitMs(config.timeouts), expectedBytes: length })).buffer;
 }
 
+/** True if another attempt would send the whole body. Call it after an attempt that has failed as `unsent`. */
+export function canResend(body: OriginBody): boolean {
+  return !(body instanceof ReadableStream);
+}
+
 /**
  * Like `notRepeatable`, for a request that is only described by method and headers: its Content-Length stands for the
  * body.
