@@ -37,6 +37,7 @@ const PAGES: Readonly<Record<string, Page>> = {
   '/well/listed': [{ ...LONG, 'Cache-Tag': 'list' }, 'All products'],
   '/well/large': [LONG, LARGE],
   '/well/removed': [{ ...LONG, 'Cache-Tag': 'old' }, 'Purged before the end'],
+  '/a/any-agent': [{ ...LONG, Vary: 'User-Agent' }, 'The same for every browser'],
   '/a/split': [LONG, 'Split to pool a'],
   '/b/split': [LONG, 'Split to pool b'],
   '/a/switched': [LONG, 'From pool a'],
@@ -215,7 +216,15 @@ const routesWith = (switchedPool: string) => [
   routeOf('archive'),
   routeOf('film', { cache: { enabled: true, maxSlicedBytes: 100_000_000 } }),
   routeOf('alias', { pool: 'shop', rewrite: { paths: ['/page'] } }),
-  routeOf('private', { forwardAuth: { pool: 'b', path: '/check', copyHeaders: ['Remote-User'] } }),
+  routeOf('private', {
+    forwardAuth: {
+      pool: 'b',
+      path: '/check',
+      copyHeaders: ['Remote-User'],
+      setHeaders: { 'X-Original-URL': { template: '{url}' } },
+    },
+  }),
+  routeOf('any-agent', { cache: { enabled: true, ignoreVary: ['User-Agent'] } }),
   ...routes,
   staff,
 ];
@@ -225,6 +234,15 @@ const named = {
 const registered = {
   discovery: { type: 'kv', namespace: 'backends', urls: [at] },
   health: { ...health, path: '/well/ok' },
+};
+const tuned = {
+  backends: [
+    { id: 'primary', url: `${at}/a` },
+    { id: 'standby', url: `${at}/b`, priority: 1 },
+  ],
+  fallbackPool: 'b',
+  retry: { attemptsMax: 1 },
+  outlier: { maxEjectedRatio: 0.1 },
 };
 const outlastConfigStaleness = () => new Promise((later) => setTimeout(later, CONFIG_STALENESS_MS));
 const isHit = ({ status, headers }: Answer) =>
@@ -245,7 +263,8 @@ async function storeUnsafe(
 
 await admin('PUT', 'kv/backends/only', Buffer.from(at));
 await admin('PATCH', 'config', {
-  pools: { a: poolAt('/a'), b: poolAt('/b'), named, registered },
+  pools: { a: poolAt('/a'), b: poolAt('/b'), named, registered, tuned },
+  staleness: { keepWarm: true },
   routes: routesWith('a'),
 });
 const discoveredId = `${ORIGIN.host}-${ORIGIN.port}`;
@@ -300,6 +319,11 @@ for (let user = 0; splitBodies.size < 2; user++) {
   if (!splitBodies.has(body)) cached.push({ path: '/split', headers, body, bytes: body.length });
   splitBodies.add(body);
 }
+await until('a hit of /any-agent', async () =>
+  isHit(await ask('GET', '/any-agent', { 'User-Agent': 'one' })),
+);
+const [, forAll = ''] = PAGES['/a/any-agent'] ?? [];
+cached.push({ path: '/any-agent', headers: { 'User-Agent': 'another' }, body: forAll, bytes: forAll.length });
 await until('a hit of /film', async () => isHit(await ask('GET', '/film')));
 await admin('POST', 'purge', { tags: ['old'] });
 
