@@ -13,6 +13,9 @@ import { type Lab, type LabResult, withOutput } from './define-lab.ts';
 import { runForwardAuth } from './forward-auth/run-forward-auth.ts';
 import { singleComparisonText } from './harness/summarize.ts';
 import { hotKeysTable, runHotKeys } from './hot-keys/run-hot-keys.ts';
+import { INCIDENTS } from './incidents/incidents.ts';
+import { incidentsTable } from './incidents/incidents-table.ts';
+import { addIncidentsOptions, runIncidents } from './incidents/run-incidents.ts';
 import { largeConfigTable, runLargeConfig, TABLES } from './large-config/run-large-config.ts';
 import {
   addLargeFilesOptions,
@@ -303,6 +306,13 @@ export const LABS: Readonly<Record<string, Lab>> = {
     addOptions: addAccuracyOptions,
     workloads: EXAMPLES.map(({ name, summary }) => `${name.padEnd(9)} ${summary}`),
     run: withOutput(runAccuracy, accuracyText, goals('Simulation against live')),
+  },
+  incidents: {
+    summary: 'requests lost in deploys, crashes and other incidents, beside HAProxy, nginx and Caddy',
+    notInQuick: 'its incidents take their real time',
+    addOptions: addIncidentsOptions,
+    workloads: INCIDENTS.map(({ name, summary }) => `${name.padEnd(17)} ${summary}`),
+    run: withOutput(runIncidents, incidentsTable),
   },
   resilience: {
     summary: 'what users notice when backends die, fail or slow down under load, on plain workerd',

@@ -6,6 +6,8 @@ const running = new Set<ChildProcess>();
 process.on('exit', () => {
   // Not SIGKILL, because the program that starts the product must end a child of its own.
   for (const child of running) child.kill('SIGTERM');
+  // A process that a lab has frozen handles the signal only once it goes on.
+  for (const child of running) child.kill('SIGCONT');
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   // This causes the "exit" event, which ends the children.

@@ -35,6 +35,8 @@ const START_TIMEOUT_MS = 60_000;
 export interface EdgeProcessOptions {
   /** The configuration at the first start. Some fields are fixed from then on. */
   readonly config?: ConfigDocument;
+  /** URLs for `--origin`, instead of a configuration. */
+  readonly origins?: readonly string[];
   /** A state folder to keep. Default: a temporary folder, removed when the product ends. */
   readonly stateDir?: string;
   /** Workerd processes that share the port. Default: one, so that figures of all machines compare the same. */
@@ -58,7 +60,8 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   const { npm_lifecycle_event: _, ...env }: NodeJS.ProcessEnv = { ...process.env, ...options.env };
   // The torture lab starts the product hundreds of times.
   env.NODE_COMPILE_CACHE ??= join(repository, 'node_modules/.cache/node');
-  const own = ['--port', '0', '--state', stateDir, '--config', configFile];
+  const source = options.origins?.flatMap((origin) => ['--origin', origin]) ?? ['--config', configFile];
+  const own = ['--port', '0', '--state', stateDir, ...source];
   if (options.backups) own.push('--backups', options.backups);
   if (options.redis) own.push('--redis-port', '0');
   if (options.processes !== 'as the product chooses') own.push('--processes', String(options.processes ?? 1));

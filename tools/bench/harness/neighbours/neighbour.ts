@@ -1,7 +1,7 @@
 // Runs other proxies and caches next to the product, if this machine has them. Each gets a configuration from the
 // lab, a temporary folder and its own ports. None of them is required.
 
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -71,6 +71,14 @@ export function onPath(command: string, path = process.env.PATH ?? ''): string |
   return null;
 }
 
+export function versionOf(file: string, flag: string): Promise<string> {
+  return new Promise((found) =>
+    execFile(file, [flag], (_, stdout, stderr) =>
+      found(/\d+\.\d+(\.\d+)?/.exec(`${stdout}${stderr}`)?.[0] ?? 'unknown'),
+    ),
+  );
+}
+
 export async function startNeighbour<Backends>(
   recipe: Recipe<Backends>,
   origins: Backends,
@@ -79,14 +87,15 @@ export async function startNeighbour<Backends>(
   const { name, command, versionFlag, roles, startTimeoutMs = START_TIMEOUT_MS } = recipe;
   const file = onPath(command, path);
   if (file === null) return { name, reason: `there is no ${command} on the PATH` };
-  const { stdout, stderr } = spawnSync(file, [versionFlag], { encoding: 'utf8' });
-  const version = /\d+\.\d+(\.\d+)?/.exec(`${stdout}${stderr}`)?.[0] ?? 'unknown';
+  const version = await versionOf(file, versionFlag);
   const folder = temporaryFolder(name);
   const ports = new Map<string, number>();
   for (const role of roles) ports.set(role, await freePort());
   const urls = new Map([...ports].map(([role, port]) => [role, `http://127.0.0.1:${port}`] as const));
   const args = recipe.prepare(folder, ports, origins);
-  const child = run(file, args, { cwd: folder, stdio: ['ignore', 'ignore', 'pipe'] });
+  // Caddy would otherwise overwrite the configuration that it has saved in the user's home.
+  const env = { ...process.env, XDG_CONFIG_HOME: folder, XDG_DATA_HOME: folder };
+  const child = run(file, args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'pipe'] });
   let errorOutput = '';
   child.stderr?.on('data', (data) => {
     errorOutput = `${errorOutput}${data}`.slice(-2_000);

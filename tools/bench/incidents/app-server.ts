@@ -1,0 +1,111 @@
+// An application server that an incident can stop, freeze, break and restart on its port: a Node process or gunicorn.
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { createInterface } from 'node:readline';
+import { ended, run, runNode } from '../harness/child.ts';
+import { written } from '../harness/neighbours/neighbour.ts';
+import { temporaryFolder } from '../harness/temporary-folder.ts';
+import { pause, until } from '../support/until.ts';
+import type { Behavior } from './node-app.ts';
+
+export type Program = 'node' | 'gunicorn';
+
+/** Responds like node-app.ts when that is healthy. */
+const WSGI_APP = `import os, time
+def app(env, respond):
+    if 'HTTP_X_VISIT' in env:
+        os.write(1, (env['HTTP_X_VISIT'] + '\\n').encode())
+    body = ('%s %d' % (os.environ['APP_NAME'], len(env['wsgi.input'].read()))).encode()
+    time.sleep(0.02)
+    respond('200 OK', [('Cache-Control', 'no-store'), ('Content-Length', str(len(body)))])
+    return [body]`;
+const START_TIMEOUT_MS = 60_000;
+
+/** Concurrent runs of the lab begin at different ports. */
+let nextPort = 11_000 + (process.pid % 100) * 100;
+
+/** A free port below the ephemeral range. The system could give one of that range away while its server is down. */
+export async function lastingPort(): Promise<number> {
+  for (;;) {
+    const port = nextPort++;
+    const server = createServer().listen(port, '127.0.0.1');
+    if (await once(server, 'listening').catch(() => null))
+      return once(server.close(), 'close').then(() => port);
+  }
+}
+
+export class AppServer {
+  /** The id of each visit whose headers arrived, across restarts. It is complete once the server has stopped. */
+  readonly arrivals: string[] = [];
+  readonly name: string;
+  readonly address: string;
+  readonly #port: number;
+  readonly #program: Program;
+  #current: { child: ChildProcess; closed: Promise<unknown> } | null = null;
+
+  constructor(name: string, port: number, program: Program = 'node') {
+    this.name = name;
+    this.address = `127.0.0.1:${port}`;
+    this.#port = port;
+    this.#program = program;
+  }
+
+  /** Begins to listen after `turn`, and resolves when it serves. */
+  async start(behavior: Behavior = {}, turn?: Promise<unknown>): Promise<void> {
+    if (this.#program === 'gunicorn') {
+      await turn;
+      const cwd = temporaryFolder('gunicorn');
+      written(cwd, 'app.py', [WSGI_APP]);
+      const args = ['--workers', '2', '--bind', this.address, '--env', `APP_NAME=${this.name}`, 'app:app'];
+      this.#adopt(run('gunicorn', args, { cwd, stdio: ['ignore', 'pipe', 'ignore'] }));
+      return until(() => this.#responds(), 'gunicorn to respond', START_TIMEOUT_MS);
+    }
+    const args = ['tools/bench/incidents/node-app.ts', this.name, `${this.#port}`];
+    const child = runNode(args, { stdio: ['ignore', 'pipe', 'inherit', 'ipc'] });
+    this.#adopt(child);
+    await turn;
+    this.behave(behavior);
+    await once(child, 'message', { signal: AbortSignal.timeout(START_TIMEOUT_MS) });
+  }
+
+  /** Only the Node application can do this. */
+  behave(behavior: Behavior): void {
+    this.#current?.child.send(behavior);
+  }
+
+  restart(downMs: number, behavior: Behavior = {}): Promise<void> {
+    return this.start(behavior, Promise.all([this.stop(), pause(downMs)]));
+  }
+
+  freeze(): void {
+    this.#current?.child.kill('SIGSTOP');
+  }
+
+  /** Resolves when it has read the requests that queued up while it was frozen. */
+  async thaw(): Promise<void> {
+    if (!this.#current?.child.kill('SIGCONT')) return;
+    if (this.#program === 'node') this.behave({});
+    await this.#responds();
+  }
+
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
+    if (this.#current === null) return;
+    const { child, closed } = this.#current;
+    child.kill('SIGCONT');
+    await ended(child, signal);
+    await closed;
+  }
+
+  #adopt(child: ChildProcess): void {
+    this.#current = { child, closed: once(child, 'close') };
+    if (child.stdout) createInterface(child.stdout).on('line', (id) => this.arrivals.push(id));
+  }
+
+  #responds(): Promise<boolean> {
+    return fetch(`http://${this.address}/healthz`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  }
+}

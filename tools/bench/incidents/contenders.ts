@@ -1,0 +1,105 @@
+// The columns of the incidents lab: Roundel as `start --origin` and as the guide configure it, and the peers.
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { startEdgeProcess } from '../harness/edge-process.ts';
+import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
+import type { AppServer } from './app-server.ts';
+import type { Peer } from './peers.ts';
+import type { Site } from './site.ts';
+
+export interface Balancer {
+  readonly url: string;
+  /** A URL that it answers without a backend. */
+  readonly pingUrl: string;
+  readonly version?: string;
+  stop(): Promise<void>;
+}
+
+export interface Contender {
+  readonly name: string;
+  /** The goals compare `own` with `peer`. Another checkout is only shown. */
+  readonly side: 'own' | 'beside' | 'peer';
+  start(site: Site): Promise<Balancer | Skipped>;
+}
+
+const urlOf = ({ address }: AppServer) => `http://${address}`;
+const backendsOf = (servers: readonly AppServer[]) =>
+  servers.map((one) => ({ id: one.name, url: urlOf(one) }));
+const guidePool = (servers: readonly AppServer[]) => ({
+  backends: backendsOf(servers),
+  health: { path: '/healthz' },
+});
+
+/** The first example of docs/load-balancing.md. A test keeps the two equal. */
+export const guideConfig = (servers: readonly AppServer[]): ConfigDocument => ({
+  pools: { web: guidePool(servers) },
+  routes: [{ id: 'site', pool: 'web' }],
+});
+
+/** Edits a configuration whose only pool is "web", as its user would. */
+function withFeatures(
+  config: ConfigDocument,
+  { feature, withoutProbes, backups, auth }: Site,
+): ConfigDocument {
+  const { health, backends = [], ...rest } = config.pools?.web ?? {};
+  const standbys = feature === 'standby' ? backendsOf(backups).map((one) => ({ ...one, priority: 1 })) : [];
+  return {
+    ...config,
+    pools: {
+      web: {
+        ...rest,
+        backends: [...backends, ...standbys],
+        ...(health && !withoutProbes && { health }),
+        ...(feature === 'fallback' && { fallbackPool: 'maintenance' }),
+        ...(feature === 'sticky' && { affinity: { type: 'cookie' } }),
+      },
+      ...(feature === 'fallback' && { maintenance: { backends: backendsOf(backups) } }),
+      ...(feature === 'auth' && { auth: guidePool(auth) }),
+    },
+    routes: (config.routes ?? []).map((route) => ({
+      ...route,
+      ...(feature === 'auth' && { forwardAuth: { pool: 'auth', path: '/verify' } }),
+    })),
+  };
+}
+
+export function roundelContenders(side: 'own' | 'beside', checkout: string): Contender[] {
+  const label = side === 'own' ? 'Roundel' : 'other';
+  const common = { checkout, env: { ROUNDEL_AFFINITY_SECRET: 'the-affinity-secret-of-the-incidents-lab' } };
+  const balancerOf = ({ url, stop }: Omit<Balancer, 'pingUrl'>) => ({
+    url,
+    stop,
+    pingUrl: `${url}/_roundel/ready`,
+  });
+  const byFlags = async (site: Site) => {
+    const edge = await startEdgeProcess({ ...common, origins: site.primaries.map(urlOf) });
+    try {
+      if (site.feature || site.withoutProbes)
+        await edge.configure(withFeatures((await edge.api.config()).config, site));
+    } catch (error) {
+      await edge.stop();
+      throw error;
+    }
+    return balancerOf(edge);
+  };
+  const byGuide = async (site: Site) =>
+    balancerOf(
+      await startEdgeProcess({ ...common, config: withFeatures(guideConfig(site.primaries), site) }),
+    );
+  return [
+    { name: `${label} --origin`, side, start: byFlags },
+    { name: `${label} guide`, side, start: byGuide },
+  ];
+}
+
+export const peerContender = (peer: Peer): Contender => ({
+  name: peer.name,
+  side: 'peer',
+  async start(site) {
+    if (site.feature && site.feature === peer.lacks)
+      return { name: peer.name, reason: `it has no equivalent for the ${site.feature} incidents` };
+    const started = await startNeighbour(peer, site);
+    if ('reason' in started) return started;
+    const url = started.urls.get('proxy') ?? '';
+    return { ...started, url, pingUrl: `${url}/0` };
+  },
+});

@@ -1,0 +1,220 @@
+// The incidents: what happens to which site, and what Roundel must achieve beyond matching the best peer.
+import { pause } from '../support/until.ts';
+import type { AppServer } from './app-server.ts';
+import type { Behavior } from './node-app.ts';
+import type { Site, SitePlan } from './site.ts';
+import type { Habits } from './visitors.ts';
+
+export interface Stage extends Site {
+  /** Notes that the primaries work again. */
+  recovered(): void;
+  /** One more visitor loads eight scripts through each balancer. */
+  loadScripts(visitor: string): Promise<unknown>;
+}
+
+export interface Incident extends SitePlan, Habits {
+  readonly name: string;
+  readonly summary: string;
+  readonly goal?: 'no request lost' | 'no GET lost';
+  /** The first primary is down before the balancers start, and each gets visitors as soon as it is ready. */
+  readonly isCold?: boolean;
+  readonly isInQuick?: boolean;
+  /** The visitors keep coming until this ends. */
+  play(stage: Stage): Promise<unknown>;
+}
+
+/** Longer than Roundel's probe interval and nginx's `fail_timeout`, which are 10 s. */
+const WATCH_MS = 12_000;
+
+async function roll(servers: readonly AppServer[], gapMs = 200): Promise<void> {
+  for (const server of servers) {
+    await server.restart(1_500);
+    await pause(gapMs);
+  }
+  await pause(1_500);
+}
+
+const misbehave =
+  (behavior: Behavior, count = 1, forMs = WATCH_MS) =>
+  ({ primaries }: Stage) => {
+    for (const server of primaries.slice(0, count)) server.behave(behavior);
+    return pause(forMs);
+  };
+
+const kill =
+  (count: number) =>
+  async ({ primaries }: Stage) => {
+    await Promise.all(primaries.slice(0, count).map((server) => server.stop('SIGKILL')));
+    await pause(7_000);
+  };
+
+async function restartAll({ primaries, recovered }: Stage): Promise<void> {
+  await Promise.all(primaries.map((server) => server.restart(2_000)));
+  recovered();
+  await pause(WATCH_MS);
+}
+
+export const INCIDENTS: readonly Incident[] = [
+  { name: 'control', summary: 'nothing happens', goal: 'no request lost', play: () => pause(4_000) },
+  {
+    name: 'roll-node',
+    summary: 'rolling deploy of 3 Node servers, 3 s apart',
+    goal: 'no request lost',
+    play: ({ primaries }) => roll(primaries, 3_000),
+  },
+  {
+    name: 'roll-two',
+    summary: 'rolling deploy of 2 Node servers, the next as soon as one is up',
+    size: 2,
+    goal: 'no request lost',
+    isInQuick: true,
+    play: ({ primaries }) => roll(primaries),
+  },
+  {
+    name: 'roll-uploads',
+    summary: 'the same with uploads of 512 KiB, half of them chunked',
+    size: 2,
+    uploads: true,
+    goal: 'no request lost',
+    play: ({ primaries }) => roll(primaries),
+  },
+  // A stopping gunicorn resets the connections in its backlog, and no balancer can know that those POSTs were not read.
+  {
+    name: 'roll-gunicorn',
+    summary: 'rolling deploy of 3 gunicorns, the next as soon as one is up',
+    program: 'gunicorn',
+    play: ({ primaries }) => roll(primaries),
+  },
+  { name: 'kill', summary: '1 of 3 gets SIGKILL', play: kill(1) },
+  {
+    name: 'frozen',
+    summary: '1 of 3 gets SIGSTOP, watched for 18 s',
+    goal: 'no GET lost',
+    play({ primaries: [first] }) {
+      first.freeze();
+      return pause(18_000);
+    },
+  },
+  {
+    name: 'slow',
+    summary: '1 of 3 takes 4 s, for 18 s; visitors leave after 3 s',
+    patienceMs: 3_000,
+    play: misbehave({ delayMs: 4_000 }, 1, 18_000),
+  },
+  ...[502, 500, 404].map((status) => ({
+    name: `all-${status}`,
+    summary: `1 of 3 answers ${status} to everything, for 12 s`,
+    play: misbehave({ status }),
+  })),
+  {
+    name: 'pages-500',
+    summary: '1 of 3 answers 500 but passes its probes, for 12 s',
+    play: misbehave({ status: 500, passesProbes: true }),
+  },
+  {
+    name: 'two-of-four',
+    summary: '2 of 4 answer 503 but pass their probes, for 12 s',
+    size: 4,
+    play: misbehave({ status: 503, passesProbes: true }, 2),
+  },
+  { name: 'together', summary: 'all 3 restart together, in 2 s', goal: 'no request lost', play: restartAll },
+  {
+    name: 'single',
+    summary: 'the only backend restarts, in 2 s',
+    size: 1,
+    goal: 'no request lost',
+    isInQuick: true,
+    play: restartAll,
+  },
+  {
+    name: 'flap',
+    summary: '1 of 3 is down for 1 s and up for 3 s, four times',
+    async play({ primaries: [first] }) {
+      for (let n = 0; n < 4; n++) {
+        await first.restart(1_000);
+        await pause(3_000);
+      }
+    },
+  },
+  {
+    name: 'warming',
+    summary: '1 of 3 is down for 1 s, and then answers 503 for 5 s',
+    async play({ primaries: [first] }) {
+      await first.restart(1_000, { status: 503 });
+      await pause(5_000);
+      first.behave({});
+      await pause(3_000);
+    },
+  },
+  {
+    name: 'cold',
+    summary: 'the balancer starts while 1 of 3 is down',
+    isCold: true,
+    play: () => pause(8_000),
+  },
+  {
+    name: 'fallback-blip',
+    summary: 'with a fallback pool: both backends answer 503 for 1.2 s, but pass their probes',
+    size: 2,
+    feature: 'fallback',
+    isInQuick: true,
+    async play({ primaries, recovered }) {
+      for (const server of primaries) server.behave({ status: 503, passesProbes: true });
+      // This is just long enough for five errors from each backend, which is the default for an ejection.
+      await pause(1_200);
+      for (const server of primaries) server.behave({});
+      recovered();
+      await pause(WATCH_MS);
+    },
+  },
+  {
+    name: 'fallback-restart',
+    summary: 'with a fallback pool: both backends restart together, in 2 s',
+    size: 2,
+    feature: 'fallback',
+    goal: 'no request lost',
+    play: restartAll,
+  },
+  {
+    name: 'fallback-unprobed',
+    summary: 'the same without probes',
+    size: 2,
+    feature: 'fallback',
+    withoutProbes: true,
+    goal: 'no request lost',
+    play: restartAll,
+  },
+  {
+    name: 'standby-500',
+    summary: 'with a standby: the primary answers 500 but passes its probes, for 12 s',
+    size: 1,
+    feature: 'standby',
+    play: misbehave({ status: 500, passesProbes: true }),
+  },
+  {
+    name: 'standby-dead',
+    summary: 'with a standby: all 3 primaries get SIGKILL',
+    feature: 'standby',
+    play: kill(3),
+  },
+  {
+    name: 'sticky',
+    summary: 'with sticky sessions: one client is rate-limited, and gets 503 for 8 scripts',
+    feature: 'sticky',
+    async play({ primaries, loadScripts }) {
+      await loadScripts('greedy');
+      for (const server of primaries) server.behave({ status: 503, onlyFor: 'greedy' });
+      await pause(500);
+      await loadScripts('greedy');
+      await pause(6_000);
+    },
+  },
+  {
+    name: 'auth-roll',
+    summary: 'with forward auth: rolling deploy of 2 auth servers, the next as soon as one is up',
+    size: 1,
+    feature: 'auth',
+    goal: 'no request lost',
+    play: ({ auth }) => roll(auth),
+  },
+];

@@ -1,0 +1,68 @@
+// The goals of the incidents lab, and when Roundel counts as worse than a peer.
+import { type NumberRow, row } from '../report/number-row.ts';
+import { sum } from '../support/statistics.ts';
+import type { Column, Run } from './play.ts';
+import type { Tally } from './tally.ts';
+
+/** Half of what makes a request slow, and half of the shortest outage. */
+const STALL_MS_MAX = 500;
+const RECOVERY_MS_MAX = 2_000;
+
+export const failedOf = ({ failedGets, failedPosts }: Tally): number => failedGets + failedPosts;
+export const wasTooBusy = ({ stallMs }: Run): boolean => stallMs > STALL_MS_MAX;
+
+const peersOf = ({ columns }: Run) => columns.filter(({ side }) => side === 'peer');
+const ownOf = ({ columns }: Run) => columns.filter(({ side }) => side === 'own');
+
+/** Chance decides which requests are in flight at a fault, so a small excess is allowed unless none need fail. */
+export function isWorse(column: Column, run: Run): boolean {
+  if (column.side === 'peer' || wasTooBusy(run)) return false;
+  const best = Math.min(...peersOf(run).map(failedOf));
+  return failedOf(column) > best + (run.goal === 'no request lost' ? 0 : Math.max(2, best / 4));
+}
+
+/** A goal is left out if no incident that it applies to was judged. */
+export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
+  const calm = runs.filter((run) => !wasTooBusy(run));
+  const compared = calm.filter((run) => peersOf(run).length > 0);
+  const own = calm.flatMap(ownOf);
+  const withGoal = (goal: Run['goal']) => calm.filter((run) => run.goal === goal).flatMap(ownOf);
+  const none = (figure: string, counts: readonly number[]) =>
+    counts.length > 0 ? [row(figure, sum(counts), 'count', '≤', 0)] : [];
+  const recoveries = own.flatMap(({ recovery }) => recovery?.ms ?? []);
+  return [
+    ...none(
+      'incidents worse than the best peer',
+      compared.map((run) => Number(ownOf(run).some((column) => isWorse(column, run)))),
+    ),
+    ...none(
+      'requests lost in graceful deploys and restarts of 2 s',
+      withGoal('no request lost').map(failedOf),
+    ),
+    ...none(
+      'GETs lost to a frozen backend',
+      withGoal('no GET lost').map(({ failedGets }) => failedGets),
+    ),
+    ...(recoveries.length > 0
+      ? [
+          row(
+            "longest time from a pool's recovery until visitors are back",
+            Math.max(...recoveries),
+            'ms',
+            '≤',
+            RECOVERY_MS_MAX,
+          ),
+        ]
+      : []),
+    ...none(
+      'sessions moved by another client',
+      own.flatMap(({ movedSessions }) => movedSessions ?? []),
+    ),
+    // A busy machine is no excuse for this one.
+    ...none(
+      'POSTs that arrived twice',
+      runs.flatMap(ownOf).map(({ repeatedPosts }) => repeatedPosts),
+    ),
+    ...none('incidents not compared: a busy machine, or no peer', [runs.length - compared.length]),
+  ];
+}

@@ -1,0 +1,44 @@
+// The Node application of the incidents lab. It prints the id of each visit that arrives, takes its behavior over IPC,
+// and shuts down gracefully on SIGTERM.
+import { createServer } from 'node:http';
+
+/** Without any field, the application is healthy. */
+export interface Behavior {
+  readonly status?: number;
+  readonly delayMs?: number;
+  /** Probes get the healthy response. */
+  readonly passesProbes?: boolean;
+  /** Everybody but this User-Agent gets the healthy response. */
+  readonly onlyFor?: string;
+}
+
+const [name = '', port] = process.argv.slice(2);
+let behavior: Behavior = {};
+
+const server = createServer((request, response) => {
+  const { 'x-visit': visit, 'user-agent': agent } = request.headers;
+  if (visit) console.log(visit);
+  let bytes = 0;
+  request.on('data', (chunk: Buffer) => {
+    bytes += chunk.length;
+  });
+  request.on('end', () => {
+    const { passesProbes, onlyFor = agent } = behavior;
+    const isSpared = (passesProbes && !visit) || onlyFor !== agent;
+    const { status = 200, delayMs = 20 } = isSpared ? {} : behavior;
+    setTimeout(() => {
+      response.statusCode = status;
+      response.setHeader('Cache-Control', 'no-store');
+      if (!server.listening) response.setHeader('Connection', 'close');
+      response.end(`${name} ${bytes}`);
+    }, delayMs);
+  });
+});
+
+process.on('message', (next: Behavior) => {
+  behavior = next;
+});
+// It listens only when told to, so that the length of an outage does not depend on how fast Node starts.
+process.once('message', () => server.listen(Number(port), '127.0.0.1', () => process.send?.('listening')));
+process.on('SIGTERM', () => server.close(() => process.exit()));
+process.on('disconnect', () => process.exit());

@@ -1,0 +1,111 @@
+// Plays one incident. New balancers share new servers, so that all of them meet the same fault at the same moment.
+import { Testbed } from '../harness/testbed.ts';
+import { pause } from '../support/until.ts';
+import type { Balancer, Contender } from './contenders.ts';
+import type { Incident } from './incidents.ts';
+import { startSite } from './site.ts';
+import { type Tally, tallyOf } from './tally.ts';
+import { type Outcome, Visitors } from './visitors.ts';
+
+export interface Column extends Tally, Pick<Contender, 'name' | 'side'> {
+  readonly version?: string | undefined;
+}
+
+export interface Run extends Pick<Incident, 'name' | 'summary'> {
+  readonly goal?: Incident['goal'];
+  readonly columns: readonly Column[];
+  readonly skipped: readonly string[];
+  /** The longest delay of a response that needs no backend. It shows how busy the machine was. */
+  readonly stallMs: number;
+}
+
+export interface PlayOptions {
+  readonly seed: number;
+  /** How long the visitors browse before the incident. */
+  readonly leadInMs: number;
+  /** Called when all processes have started, which is most of the work. */
+  readonly onStarted?: () => void;
+}
+
+const PING_INTERVAL_MS = 250;
+const PING_TIMEOUT_MS = 5_000;
+
+export async function play(
+  incident: Incident,
+  contenders: readonly Contender[],
+  { seed, leadInMs, onStarted }: PlayOptions,
+): Promise<Run> {
+  const { name, summary, goal, feature, isCold } = incident;
+  const bed = new Testbed(() => {});
+  const end = new AbortController();
+  try {
+    const site = await startSite(bed, incident);
+    if (isCold) await site.primaries[0].stop();
+    const skipped: string[] = [];
+    const starts = contenders.map(async (contender) => {
+      const balancer = await contender.start(site);
+      if ('reason' in balancer) {
+        skipped.push(`${balancer.name}: ${balancer.reason}`);
+        return [];
+      }
+      // The first ping makes Roundel load its admin API, which must not happen during the incident.
+      await ping(balancer);
+      const visitors = new Visitors(bed.keep(balancer).url, incident);
+      const browsing: Promise<Outcome[]> = (isCold ? Promise.resolve() : settled).then(() =>
+        visitors.browse(seed, end.signal),
+      );
+      return [{ contender, balancer, visitors, browsing }];
+    });
+    // If one start fails, the others must finish before they can be stopped.
+    const settled: Promise<unknown> = Promise.allSettled(starts);
+    await settled;
+    const lanes = (await Promise.all(starts)).flat();
+    onStarted?.();
+    if (!isCold) await pause(leadInMs);
+
+    const stalls = lanes.map(({ balancer }) => longestStall(balancer, end.signal));
+    let recoveredAt: number | undefined;
+    await incident.play({
+      ...site,
+      recovered() {
+        recoveredAt = performance.now();
+      },
+      loadScripts: (visitor) => Promise.all(lanes.map(({ visitors }) => visitors.loadScripts(visitor))),
+    });
+    end.abort();
+    const stallMs = Math.round(Math.max(...(await Promise.all(stalls))));
+    const outcomes = await Promise.all(lanes.map(({ browsing }) => browsing));
+
+    // A POST that waits in the socket of a frozen server arrives when that goes on, perhaps for the second time.
+    await Promise.all(site.primaries.map((server) => server.thaw()));
+    await bed.stop();
+    const arrivals = [...site.primaries, ...site.backups].flatMap((server) => server.arrivals);
+    const columns = lanes.map(({ contender, balancer: { version } }, i) => ({
+      name: contender.name,
+      side: contender.side,
+      version,
+      ...tallyOf({ outcomes: outcomes[i] ?? [], arrivals, feature, recoveredAt }),
+    }));
+    return { name, summary, goal, columns, skipped, stallMs };
+  } finally {
+    end.abort();
+    await bed.stop();
+  }
+}
+
+const ping = ({ pingUrl }: Balancer) =>
+  fetch(pingUrl, { signal: AbortSignal.timeout(PING_TIMEOUT_MS) })
+    .then((response) => response.text())
+    .catch(() => {});
+
+/** Measured from when each ping was due, so that a stall of the lab itself counts too. */
+async function longestStall(balancer: Balancer, end: AbortSignal): Promise<number> {
+  let longestMs = 0;
+  do {
+    const dueAt = performance.now() + PING_INTERVAL_MS;
+    await pause(PING_INTERVAL_MS);
+    await ping(balancer);
+    longestMs = Math.max(longestMs, performance.now() - dueAt);
+  } while (!end.aborted);
+  return longestMs;
+}

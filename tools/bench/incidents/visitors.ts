@@ -1,0 +1,118 @@
+// The visitors of one balancer: seeded requests in an open loop, each on a new connection, and what became of them.
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { seededRandom } from '../../../core/random.ts';
+import { pause } from '../support/until.ts';
+
+export interface Habits {
+  /** A request fails if it takes longer. Default: 10 s. */
+  readonly patienceMs?: number;
+  /** POSTs are large, and every other one is chunked. */
+  readonly uploads?: boolean;
+}
+
+export interface Visit {
+  /** From the start of the traffic. */
+  readonly dueMs: number;
+  readonly visitor: string;
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly bodyBytes: number;
+  readonly isChunked: boolean;
+}
+
+/** Times are by `performance.now()`. */
+export interface Outcome extends Pick<Visit, 'visitor' | 'method'> {
+  readonly id: string;
+  readonly sentAt: number;
+  readonly endedAt: number;
+  /** The name of the server, if it received the whole request and answered 200. */
+  readonly server?: string;
+  /** Otherwise the status, or what else went wrong. */
+  readonly failure?: string;
+}
+
+const INTERVAL_MS = 100;
+/** A prime, so that round robin does not tie a visitor to a backend. */
+const VISITORS = 41;
+const POST_RATIO = 0.3;
+const FORM_BYTES = 500;
+/** Above Roundel's `retry.bodyBytesMax`, and below nginx's `client_max_body_size`. */
+const UPLOAD_BYTES = 512 * 1_024;
+const SECTIONS = ['news', 'about', 'cart', 'search', 'account', 'help', 'shop', 'blog'];
+
+export function* visitsOf(seed: number, { uploads = false }: Habits): Generator<Visit> {
+  const { next } = seededRandom(seed);
+  for (let n = 0, posts = 0; ; n++) {
+    const isPost = next() < POST_RATIO;
+    yield {
+      // The jitter keeps the requests out of step with the incident and with the probes.
+      dueMs: (n + next()) * INTERVAL_MS,
+      visitor: `browser-${n % VISITORS}`,
+      method: isPost ? 'POST' : 'GET',
+      path: `/${SECTIONS[Math.floor(next() * SECTIONS.length)]}/${Math.floor(next() * 1_000)}`,
+      bodyBytes: isPost ? (uploads ? UPLOAD_BYTES : FORM_BYTES) : 0,
+      isChunked: isPost && uploads && posts++ % 2 === 0,
+    };
+  }
+}
+
+export class Visitors {
+  readonly #url: string;
+  readonly #habits: Habits;
+  readonly #cookies = new Map<string, string>();
+  #sent = 0;
+
+  constructor(url: string, habits: Habits) {
+    this.#url = url;
+    this.#habits = habits;
+  }
+
+  /** Sends requests until `end`, and then waits for those in flight. */
+  async browse(seed: number, end: AbortSignal): Promise<Outcome[]> {
+    const startedAt = performance.now();
+    const outcomes: Promise<Outcome>[] = [];
+    for (const visit of visitsOf(seed, this.#habits)) {
+      await pause(Math.max(0, startedAt + visit.dueMs - performance.now()));
+      if (end.aborted) break;
+      outcomes.push(this.send(visit));
+    }
+    return Promise.all(outcomes);
+  }
+
+  /** One more visitor loads eight scripts at once. These requests are not counted. */
+  loadScripts(visitor: string): Promise<Outcome[]> {
+    const visit = { visitor, method: 'GET', bodyBytes: 0, isChunked: false } as const;
+    return Promise.all(SECTIONS.map((name) => this.send({ ...visit, path: `/${name}.js` })));
+  }
+
+  send({ visitor, method, path, bodyBytes, isChunked }: Omit<Visit, 'dueMs'>): Promise<Outcome> {
+    // All balancers share the servers, so the id names the balancer too.
+    const id = `${new URL(this.#url).port}-${this.#sent++}`;
+    const cookie = this.#cookies.get(visitor);
+    const headers = {
+      'User-Agent': visitor,
+      'X-Visit': id,
+      ...(cookie && { Cookie: cookie }),
+      ...(isChunked && { 'Transfer-Encoding': 'chunked' }),
+    };
+    const signal = AbortSignal.timeout(this.#habits.patienceMs ?? 10_000);
+    const sentAt = performance.now();
+    return new Promise((resolve) => {
+      const end = (result: Pick<Outcome, 'server' | 'failure'>) =>
+        resolve({ id, visitor, method, sentAt, endedAt: performance.now(), ...result });
+      const fail = ({ code = 'error' }: NodeJS.ErrnoException) =>
+        end({ failure: signal.aborted ? 'timeout' : code });
+      const sending = request(this.#url + path, { method, headers, signal, agent: false }, (response) => {
+        const given = response.headers['set-cookie']?.[0]?.split(';')[0];
+        if (given) this.#cookies.set(visitor, given);
+        text(response).then((body) => {
+          const [server = '', receivedBytes] = body.split(' ');
+          if (response.statusCode !== 200) end({ failure: `${response.statusCode}` });
+          else end(receivedBytes === `${bodyBytes}` ? { server } : { failure: 'wrong body' });
+        }, fail);
+      });
+      sending.on('error', fail).end(method === 'POST' ? Buffer.alloc(bodyBytes, 'x') : undefined);
+    });
+  }
+}
