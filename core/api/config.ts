@@ -28,6 +28,10 @@ export const changedSchema = versionSummarySchema
   .extend({
     warnings,
     job: shardJobSchema.optional().meta({ description: 'The job that this change has started.' }),
+    waitedMs: z
+      .int()
+      .optional()
+      .describe('Only with `wait`: how long the call waited for the change to apply.'),
   })
   .meta({ id: 'ConfigChanged' });
 

@@ -6,6 +6,8 @@ import { CLOCK_SLACK_MS } from '../clock-slack.ts';
 
 /** The default of `staleness.configMs`. The control plane and key-value calls always use it. */
 export const CONFIG_MS = 2_000;
+/** The greatest `staleness.configMs`. */
+export const CONFIG_MS_MAX = 60_000;
 const QUIET_SHARE = 0.6;
 
 export interface AgeLimits {

@@ -3,6 +3,7 @@
 // the change needs one, and waits until a witness (an object with a backup of the Directory's state) has it.
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
 import type { FieldError } from '../../core/config/values/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
 import { type StatedShards, statedAs } from '../../core/resharding/job/requested-layout.ts';
@@ -28,10 +29,10 @@ export class Configuration {
   }
 
   async adoptFile(document: unknown, digest: string): Promise<ChangeReply> {
-    const { witnesses, meta, versions } = this.#state;
+    const { witnesses, meta, config } = this.#state;
     await witnesses.ready();
     if (meta.read('fileDigest') === digest)
-      return { type: 'unchanged', version: summaryOf(versions.current()) };
+      return { type: 'unchanged', ...this.#currentAfter(config.orEmpty()) };
     return this.#changeAndConfirm(replacement(document, 'file'), { type: 'file', digest });
   }
 
@@ -104,20 +105,32 @@ export class Configuration {
     this.#state.transaction(() => this.#store(plan, request.by, source));
 
     const { warnings } = plan;
-    const version = summaryOf(versions.current());
     const job = plan.resize.type === 'job' ? this.#jobs.status() : null;
-    const accepted = { version, ...(warnings.length > 0 && { warnings }), ...(job && { job }) };
+    const accepted = {
+      ...this.#currentAfter(plan.before),
+      ...(warnings.length > 0 && { warnings }),
+      ...(job && { job }),
+    };
     if (plan.isUnchanged) return { type: 'unchanged', ...accepted };
     deliveries.start();
     // A shard that is near capacity may be idle, and so send no report. If this fails, its next report does the same.
     if (plan.hasNewCountMax) ctx.waitUntil(this.#jobs.growIfNearCapacity().catch(() => {}));
-    this.#state.recordEvents(rules.eventsOfChange(version, request.edit, plan.newWarnings));
+    this.#state.recordEvents(rules.eventsOfChange(accepted.version, request.edit, plan.newWarnings));
     return { type: 'changed', ...accepted };
+  }
+
+  /** A call that changes nothing gets the full bound too, since it may repeat a change that was made just now. */
+  #currentAfter(before: Config): { readonly version: VersionSummary; readonly appliesInMs: number } {
+    const { versions, propagation } = this.#state;
+    return {
+      version: summaryOf(versions.current()),
+      appliesInMs: propagation.appliesInMs(before.staleness.configMs, Date.now()),
+    };
   }
 
   /** Call within a transaction. */
   #store(plan: AcceptedChange, by: string, source: Source): void {
-    const { meta, versions, config, bounds, shards, outbox } = this.#state;
+    const { meta, versions, config, bounds, propagation, shards, outbox } = this.#state;
     const { document, before, after, resize } = plan;
     if (source.type === 'file') {
       meta.write('fileDigest', source.digest);
@@ -129,6 +142,7 @@ export class Configuration {
     if (plan.isUnchanged) return;
     const { version } = versions.append(document, by, Date.now());
     bounds.update(after.staleness.boundMs, version, Date.now());
+    propagation.update(before.staleness.configMs, after.staleness.configMs, Date.now());
     this.#state.keepStateOf(after, Date.now());
     outbox.add(before, after, version);
     config.save(version, after);

@@ -26,6 +26,7 @@ import { JobProgressStore } from './job-progress-store.ts';
 import { guardJurisdiction } from './jurisdiction-guard.ts';
 import { MetaStore, randomId } from './meta-store.ts';
 import { MonitorOutbox } from './monitor-outbox.ts';
+import { PropagationBound } from './propagation-bound.ts';
 import { RecordStore } from './record-store.ts';
 import { ShardRegistry } from './shard-registry.ts';
 import { StalenessBounds } from './staleness-bounds.ts';
@@ -63,6 +64,7 @@ export class DirectoryState {
   readonly versions: VersionStore;
   readonly config: CurrentConfig;
   readonly bounds: StalenessBounds;
+  readonly propagation: PropagationBound;
   readonly shards: ShardRegistry;
   readonly jobProgress: JobProgressStore;
   readonly healthStatuses: HealthStatusStore;
@@ -88,6 +90,7 @@ export class DirectoryState {
     this.endedSessions = new EndedSessions(meta);
     this.versions = new VersionStore(sql, Date.now());
     this.bounds = new StalenessBounds(meta);
+    this.propagation = new PropagationBound(meta);
     this.shards = new ShardRegistry(
       sql,
       meta,

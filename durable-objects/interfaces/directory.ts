@@ -90,6 +90,8 @@ interface WithWarnings {
 
 interface Accepted extends WithWarnings {
   readonly version: VersionSummary;
+  /** The time after which every isolate routes by this version or a later one. Earlier releases do not send it. */
+  readonly appliesInMs?: number;
   /** The job that the change has started. */
   readonly job?: ShardJobStatus;
 }

@@ -4,18 +4,22 @@ import type { ConfigChanged, DryRun } from '../../core/api/config.ts';
 import { jsonEquals } from '../../core/config/values/json.ts';
 import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { plain } from '../../core/text/plain-text.ts';
-import { ApiError, type BackendAction } from '../../worker/api/client.ts';
+import { ApiError, type BackendAction, changeQuery } from '../../worker/api/client.ts';
 import { faultLines, ifVersion, previewText, throwRefusal } from './config.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
 import { type Cli, type Output, show } from './inspect.ts';
 
-export interface BackendFlags {
+export interface ChangeFlags {
+  readonly dryRun?: boolean;
+  readonly wait?: boolean;
+}
+
+export interface BackendFlags extends ChangeFlags {
   readonly weight?: number;
   readonly priority?: number;
   readonly region?: string;
   readonly hostHeader?: string;
   readonly tlsServerName?: string;
-  readonly dryRun?: boolean;
 }
 
 /** Each conflict means that another change has succeeded. */
@@ -29,7 +33,12 @@ function backendNamed(name: string, verb: string) {
   return { pool, id, path: `/v1/pools/${encodeURIComponent(pool)}/backends/${encodeURIComponent(id)}` };
 }
 
-export async function setBackend({ api, output }: Cli, name: string, action: BackendAction): Promise<void> {
+export async function setBackend(
+  { api, output }: Cli,
+  name: string,
+  action: BackendAction,
+  { wait }: ChangeFlags,
+): Promise<void> {
   const { pool, id } = backendNamed(name, action);
   const effect = {
     drain: 'gets no new requests except those of sticky sessions',
@@ -38,7 +47,7 @@ export async function setBackend({ api, output }: Cli, name: string, action: Bac
   }[action];
   show(
     output,
-    await api.setBackend(pool, id, action),
+    await api.setBackend(pool, id, action, { wait }),
     ({ version }) => `${plain(name)} ${effect} (configuration ${version})\n`,
   );
 }
@@ -53,7 +62,7 @@ function isSameUrl(one: string, other: string): boolean {
 export async function addBackend(
   { api, output }: Cli,
   [name, url]: readonly [string, string],
-  { weight, priority, region, hostHeader, tlsServerName, dryRun }: BackendFlags,
+  { weight, priority, region, hostHeader, tlsServerName, ...flags }: BackendFlags,
 ): Promise<void> {
   const { pool, id, path } = backendNamed(name, 'add');
   const settings = Object.entries({ id, url, weight, priority, region, hostHeader, tlsServerName });
@@ -71,7 +80,7 @@ export async function addBackend(
       const call = {
         method: 'PUT',
         json: existing ?? json,
-        query: { dryRun: dryRun ? 1 : null },
+        query: changeQuery(flags),
         ...ifVersion(version),
       };
       const done = existing ? `No changes. ${plain(name)} exists` : `Added ${plain(name)}`;
@@ -83,11 +92,11 @@ export async function addBackend(
   }
 }
 
-export async function removeBackend({ api, output }: Cli, name: string, dryRun = false): Promise<void> {
+export async function removeBackend({ api, output }: Cli, name: string, flags: ChangeFlags): Promise<void> {
   const { path } = backendNamed(name, 'remove');
   const what = `Cannot remove ${plain(name)}`;
   const result = await api
-    .json<ConfigChanged | DryRun>(path, { method: 'DELETE', query: { dryRun: dryRun ? 1 : null } })
+    .json<ConfigChanged | DryRun>(path, { method: 'DELETE', query: changeQuery(flags) })
     .catch((error: unknown) => throwRefusal(error, what, output));
   showResult(output, result, what, `Removed ${plain(name)}`);
 }

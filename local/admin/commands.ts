@@ -3,7 +3,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { sleep } from '../../runtime/waiting.ts';
 import { ROUNDEL } from '../support/repository.ts';
-import type { BackendFlags } from './backends.ts';
+import type { BackendFlags, ChangeFlags } from './backends.ts';
+import type { ReplaceFlags } from './config.ts';
 import { Failure } from './failure.ts';
 import { suggestingFullUrl } from './full-url.ts';
 import type { ResizeFlags } from './resize.ts';
@@ -229,37 +230,44 @@ command<PurgeFlags>(
       .option('--dry-run', 'only count the entries'),
 );
 
+const waitOption = (cmd: Command) =>
+  cmd.option('--wait', 'return once the change applies to every new request');
+
 const backends = () => import('./backends.ts');
 for (const [action, description] of [
   ['drain', 'Stops new requests to a backend, except those of sticky sessions.'],
   ['disable', 'Stops all requests to a backend.'],
   ['enable', 'Puts a drained or disabled backend back into service.'],
 ] as const) {
-  command(program, `${action} <pool/backend>`, description, async (cli, _, [name = '']) =>
-    (await backends()).setBackend(cli, name, action),
+  command<ChangeFlags>(
+    program,
+    `${action} <pool/backend>`,
+    description,
+    async (cli, flags, [name = '']) => (await backends()).setBackend(cli, name, action, flags),
+    waitOption,
   );
 }
 const backend = program.command('backend').description('Adds or removes a backend.');
-const dryRunOption = (cmd: Command) => cmd.option('--dry-run', 'only show the change');
+const changeOptions = (cmd: Command) => waitOption(cmd).option('--dry-run', 'only show the change');
 command<BackendFlags>(
   backend,
   'add <pool/backend> <url>',
   'Adds a backend to a pool. Fails if its id exists with other settings.',
   async (cli, flags, [name = '', url = '']) => (await backends()).addBackend(cli, [name, url], flags),
   (cmd) =>
-    dryRunOption(cmd)
+    changeOptions(cmd)
       .option('--weight <n>', 'relative share of the traffic (default: 1)', number)
       .option('--priority <n>', 'failover tier; the lowest is used first (default: 0)', number)
       .option('--region <region>', 'location, for preferRegion')
       .option('--host-header <host>', 'Host header of requests to it')
       .option('--tls-server-name <name>', 'name that its certificate must have'),
 );
-command<{ dryRun?: true }>(
+command<ChangeFlags>(
   backend,
   'remove <pool/backend>',
   'Removes a backend from its pool.',
-  async (cli, { dryRun }, [name = '']) => (await backends()).removeBackend(cli, name, dryRun),
-  dryRunOption,
+  async (cli, flags, [name = '']) => (await backends()).removeBackend(cli, name, flags),
+  changeOptions,
 );
 
 const kv = program.command('kv').description('Reads, writes and watches key-value data.');
@@ -314,8 +322,8 @@ const config = program
   .command('config')
   .description('Reads, checks, changes or rolls back the configuration.');
 const configuring = () => import('./config.ts');
-const ifVersionOption = (cmd: Command) =>
-  cmd.option('--if-version <n>', 'fail unless this version is in use', positiveInteger);
+const replaceOptions = (cmd: Command) =>
+  waitOption(cmd).option('--if-version <n>', 'fail unless this version is in use', positiveInteger);
 command<{ withVersion?: true }>(
   config,
   'get [version]',
@@ -342,23 +350,22 @@ command(
   'Shows what a file would change, and how many keys would move to other backends.',
   async (cli, _, [file = '']) => (await configuring()).tryConfig(cli, file, true),
 );
-command<{ ifVersion?: number }>(
+command<ReplaceFlags>(
   config,
   'put <file>',
   'Replaces the configuration and prints the changes; - reads standard input.',
-  async (cli, { ifVersion }, [file = '']) => (await configuring()).putConfig(cli, file, ifVersion),
-  ifVersionOption,
+  async (cli, flags, [file = '']) => (await configuring()).putConfig(cli, file, flags),
+  replaceOptions,
 );
 command(config, 'history', 'Lists the versions, newest first.', async (cli) =>
   (await configuring()).showHistory(cli),
 );
-command<{ ifVersion?: number }>(
+command<ReplaceFlags>(
   config,
   'rollback <version>',
   'Makes a new version with the content of an earlier one, and prints the changes.',
-  async (cli, { ifVersion }, [version = '']) =>
-    (await configuring()).rollBack(cli, versionIn(version), ifVersion),
-  ifVersionOption,
+  async (cli, flags, [version = '']) => (await configuring()).rollBack(cli, versionIn(version), flags),
+  replaceOptions,
 );
 
 command<{ consistency: string }>(

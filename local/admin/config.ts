@@ -91,26 +91,31 @@ export function diffText(diff: ConfigDiff): string {
 export const ifVersion = (version: number | undefined) =>
   version === undefined ? {} : { headers: { 'if-match': versionTag(version) } };
 
+export interface ReplaceFlags {
+  readonly ifVersion?: number;
+  readonly wait?: boolean;
+}
+
 export async function putConfig(
   { api, output }: Cli,
   file: string,
-  expected: number | undefined,
+  { ifVersion: expected, wait }: ReplaceFlags,
 ): Promise<void> {
   const content = contentOf(file);
-  const changed = await withDiff(api, output, () => api.putConfig(content, ifVersion(expected))).catch(
-    (error: unknown) => throwRefusal(error, `Cannot use ${plain(file)}`, output),
-  );
+  const changed = await withDiff(api, output, () =>
+    api.putConfig(content, { ...ifVersion(expected), wait }),
+  ).catch((error: unknown) => throwRefusal(error, `Cannot use ${plain(file)}`, output));
   show(output, changed, () => changesText(changed.diff) + changedText(changed, output));
 }
 
 export async function rollBack(
   { api, output }: Cli,
   version: number,
-  expected: number | undefined,
+  { ifVersion: expected, wait }: ReplaceFlags,
 ): Promise<void> {
-  const changed = await withDiff(api, output, () => api.rollBack(version, ifVersion(expected))).catch(
-    (error: unknown) => throwRefusal(error, `Cannot roll back to version ${version}`, output),
-  );
+  const changed = await withDiff(api, output, () =>
+    api.rollBack(version, { ...ifVersion(expected), wait }),
+  ).catch((error: unknown) => throwRefusal(error, `Cannot roll back to version ${version}`, output));
   const content = `, with the content of ${version}`;
   show(output, changed, () => changesText(changed.diff) + changedText(changed, output, content));
 }

@@ -3,6 +3,8 @@
 // into messages for the user.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ConfigChanged } from '../../core/api/config.ts';
+import { CONFIG_MS_MAX } from '../../core/directory/snapshot-age.ts';
 import { plain } from '../../core/text/plain-text.ts';
 import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../worker/api/client.ts';
 import { ADDRESS_FILE } from '../support/address-file.ts';
@@ -84,9 +86,12 @@ function connectionOf({ url, token, state }: ConnectionFlags, env: NodeJS.Proces
   );
 }
 
+const timeoutMsOf = (url: string): number =>
+  TIMEOUT_MS + (new URL(url).searchParams.has('wait') ? CONFIG_MS_MAX : 0);
+
 // No redirects: the token is for this address only.
 const send = (url: string, init: FetchInit) =>
-  fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(TIMEOUT_MS), ...init });
+  fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(timeoutMsOf(url)), ...init });
 
 /** Passes on the warnings of every response, so that no command can drop them. */
 class WarningClient extends ApiClient {
@@ -100,8 +105,18 @@ class WarningClient extends ApiClient {
   override async json<T>(path: string, options?: CallOptions): Promise<T> {
     const body = await super.json<T>(path, options);
     passWarnings(body, this.#warn);
+    if (options?.query?.wait && !options.query.dryRun) requireWaited(body as ConfigChanged);
     return body;
   }
+}
+
+/** Earlier releases ignore `wait`, and a script must not go on to stop a server then. */
+function requireWaited({ version, waitedMs }: ConfigChanged): void {
+  if (waitedMs !== undefined) return;
+  throw new Failure(
+    'failed',
+    `Configuration ${version} is stored, but may not apply yet: the edge's release does not support --wait`,
+  );
 }
 
 export function passWarnings(body: unknown, warn: Warn): void {

@@ -1,14 +1,15 @@
 // docs/admin-api.md, word for word but for its port numbers: its commands run in a shell against `roundel start`, and
 // visitors' requests show their effect.
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { repository } from '../../local/support/repository.ts';
 import { ApiClient } from '../../worker/api/client.ts';
-import { startLocalServer } from '../support/local-server.ts';
+import { type LocalServer, startLocalServer } from '../support/local-server.ts';
 import { needs, programPath } from '../support/program-path.ts';
 import { endAllStarts, freePort, runStart } from '../support/start-command.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
@@ -149,6 +150,71 @@ describe('the guide to the admin API', { ...needs('jq'), concurrent: true }, () 
       edge = await start(folder, ['--processes', '1', ...args]);
       expect(await frameOptions(edge.url), args.join(' ')).toBe(expected);
     }
+    await edge.stop();
+  });
+
+  it('deploys and switches without losing a request', needs('curl'), async ({ onTestFinished }) => {
+    const folder = mkdtempSync(join(scratch, 'deploy-'));
+    const releases = { a: 'old', b: 'old', green: 'new' };
+    const serve = (id: keyof typeof releases) =>
+      startLocalServer((request, response) =>
+        request.resume().on('end', () => response.end(`${releases[id]} ${id}`)),
+      );
+    const servers = { a: await serve('a'), b: await serve('b'), green: await serve('green') };
+    const stopGracefully = ({ server }: LocalServer) => once(server.close(), 'close');
+    const replies: string[] = [];
+    const moreVisits = () => {
+      const count = replies.length + 40;
+      return waitUntil(() => replies.length >= count);
+    };
+    const restarter = await startLocalServer(async ({ url }, response) => {
+      const id = url === '/a' ? 'a' : 'b';
+      await stopGracefully(servers[id]);
+      await moreVisits();
+      releases[id] = 'new';
+      servers[id].server.listen(Number(new URL(servers[id].url).port), '127.0.0.1', () => response.end());
+    });
+    for (const { stop } of [restarter, ...Object.values(servers)]) onTestFinished(stop);
+    writeFileSync(join(folder, 'restart-server'), `#!/bin/sh\ncurl -fsS ${restarter.url}/$1\n`, {
+      mode: 0o755,
+    });
+    // A retry would hide a request that was routed by the old configuration.
+    const web = {
+      backends: (['a', 'b'] as const).map((id) => ({ id, url: servers[id].url })),
+      retry: { attemptsMax: 1 },
+      health: { path: '/' },
+    };
+    writeFileSync(
+      join(folder, 'site.json'),
+      JSON.stringify({ pools: { web }, routes: [{ id: 'all', pool: 'web' }] }),
+    );
+    const edge = await start(folder, ['--processes', '3', '--config', 'site.json']);
+    const { follow } = terminal(folder, edge.url, new URL(servers.green.url).port);
+
+    let isDone = false;
+    const visit = async (init: RequestInit) => {
+      const response = await fetch(`${edge.url}/order`, { ...init, headers: { connection: 'close' } });
+      const text = await response.text();
+      return response.ok ? text : `status ${response.status}`;
+    };
+    const visitors = [{}, { method: 'POST', body: 'x' }].map((init) =>
+      waitUntil(async () => {
+        replies.push(await visit(init).catch(String));
+        return isDone;
+      }),
+    );
+    try {
+      await moreVisits();
+      for (const title of ['Connect', 'Deploy without losing a request']) await follow(title);
+      await moreVisits();
+      await follow('Switch to another server');
+      await Promise.all([servers.a, servers.b].map(stopGracefully));
+      await moreVisits();
+    } finally {
+      isDone = true;
+      await Promise.all(visitors);
+    }
+    expect(new Set(replies)).toEqual(new Set(['old a', 'old b', 'new a', 'new b', 'new green']));
     await edge.stop();
   });
 

@@ -87,9 +87,16 @@ export type BackendAction = 'drain' | 'enable' | 'disable';
 
 interface ChangeOptions<IsDry> {
   readonly dryRun?: IsDry;
+  /** Resolves only once the change applies in every isolate. */
+  readonly wait?: boolean | undefined;
   readonly headers?: HeaderMap;
 }
 type Changed<IsDry> = Promise<IsDry extends true ? DryRun : ConfigChanged>;
+
+export const changeQuery = ({ dryRun, wait }: ChangeOptions<unknown>): Query => ({
+  dryRun: dryRun ? 1 : null,
+  wait: wait ? 1 : null,
+});
 
 /** Paths are below the prefix: "/v1/status". All methods but `send` reject with an ApiError unless the call succeeded. */
 export class ApiClient<R extends Reply = Response> {
@@ -329,9 +336,9 @@ export class ApiClient<R extends Reply = Response> {
   #change<IsDry>(
     path: string,
     call: CallOptions,
-    { dryRun, headers = {} }: ChangeOptions<IsDry> = {},
+    { dryRun, wait, headers = {} }: ChangeOptions<IsDry> = {},
   ): Changed<IsDry> {
-    return this.json(path, { ...call, headers, query: { dryRun: dryRun ? 1 : null } });
+    return this.json(path, { ...call, headers, query: changeQuery({ dryRun, wait }) });
   }
 }
 

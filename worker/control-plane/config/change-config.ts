@@ -5,8 +5,10 @@ import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
+import { CONFIG_MS_MAX } from '../../../core/directory/snapshot-age.ts';
 import { sentence } from '../../../core/text/sentences.ts';
 import type { ChangeReply } from '../../../durable-objects/interfaces/directory.ts';
+import { sleep } from '../../../runtime/waiting.ts';
 import { callDirectory } from '../../api/call-object.ts';
 import { tagCondition } from '../../api/entity-tags.ts';
 import { type Call, json, type ResponseDefinition } from '../../api/operation.ts';
@@ -16,6 +18,7 @@ import { versionTag } from './version-tags.ts';
 
 const changeQuery = z.strictObject({
   dryRun: flag.optional().meta({ description: '1: validate and preview only, without a change.' }),
+  wait: flag.optional().meta({ description: '1: respond once the change applies in every isolate.' }),
 });
 type ChangeQuery = z.output<typeof changeQuery>;
 
@@ -71,7 +74,12 @@ export async function changeConfig(
       `, and the document was read from version ${readFrom}: read it again, or send "If-Match: *" to replace what others changed`,
     );
   }
-  return respond(result, dryRun);
+  if (!call.query.wait || (result.type !== 'changed' && result.type !== 'unchanged'))
+    return respond(result, dryRun);
+  // Isolates cannot be listed or asked, so the call outlasts their snapshots.
+  const { appliesInMs = CONFIG_MS_MAX } = result;
+  await sleep(appliesInMs);
+  return respond(result, dryRun, appliesInMs);
 }
 
 /** Returns what the caller sent, nested at its path in a full configuration document. */
@@ -98,13 +106,13 @@ function acceptedVersions(headers: Headers): number[] | null {
   );
 }
 
-function respond(result: ChangeReply, dryRun: boolean): Response {
+function respond(result: ChangeReply, dryRun: boolean, waitedMs?: number): Response {
   switch (result.type) {
     case 'changed':
     case 'unchanged': {
       const { version, createdAt, createdBy } = result.version;
       return json<ConfigChanged>(
-        { version, createdAt, createdBy, warnings: result.warnings, job: result.job },
+        { version, createdAt, createdBy, warnings: result.warnings, job: result.job, waitedMs },
         versionTag(version),
       );
     }

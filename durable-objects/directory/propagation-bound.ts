@@ -1,0 +1,30 @@
+// The Directory's record of how long isolates may still route by an earlier snapshot. Each follows the
+// `staleness.configMs` of the version that it holds, so a value that was lowered counts until those snapshots expire.
+import { CONFIG_MS_MAX } from '../../core/directory/snapshot-age.ts';
+
+interface Store {
+  read(name: string): unknown;
+  write(name: string, value: unknown): void;
+}
+
+const NAME = 'formerConfigUntil';
+
+export class PropagationBound {
+  readonly #meta: Store;
+
+  constructor(meta: Store) {
+    this.#meta = meta;
+  }
+
+  /** Call it for each new version, with the `configMs` before and after. */
+  update(beforeMs: number, afterMs: number, nowMs: number): void {
+    if (afterMs < beforeMs) this.#meta.write(NAME, nowMs + this.appliesInMs(beforeMs, nowMs));
+  }
+
+  /** The time until every snapshot sent so far has expired. `configMs` is that of the last version that was sent. */
+  appliesInMs(configMs: number, nowMs: number): number {
+    const formerUntil = (this.#meta.read(NAME) as number | undefined) ?? 0;
+    // The clock may have been set back.
+    return Math.max(configMs, Math.min(formerUntil - nowMs, CONFIG_MS_MAX));
+  }
+}
