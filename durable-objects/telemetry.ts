@@ -161,7 +161,15 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
     const events = reported.some(isReplicaEvent)
       ? await withCurrentShardNumbers(reported, directoryOf(this.env).shardMap())
       : reported;
-    this.ctx.storage.transactionSync(() => this.#storeEvents(events));
+    try {
+      this.ctx.storage.transactionSync(() => {
+        this.#storeEvents(events);
+        this.passiveHealth.applyBatch({ events }, Date.now());
+      });
+    } catch (error) {
+      this.passiveHealth.onRollback();
+      throw error;
+    }
     this.alerts.enqueue(events, Date.now());
   }
 

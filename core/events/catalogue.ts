@@ -224,6 +224,10 @@ export const CATALOGUE = {
     isSymptom: true,
     repeats: 'by-subject',
   },
+  'backend-enabled': {
+    severity: 'info',
+    when: '`enable` was called for the backend, which ends its ejections',
+  },
   'circuit-opened': {
     severity: 'warning',
     when: "the backend's circuit breaker opened in an isolate",

@@ -13,7 +13,7 @@ export interface PassiveHealth {
   readonly ejectedUntil: number;
 }
 
-interface Report {
+export interface Report {
   readonly attempts?: readonly {
     /** The ten-second interval of the attempts: epoch seconds divided by 10. */
     readonly ten: number;
@@ -89,6 +89,8 @@ export function passiveHealthChanges(
   }
   for (const event of events) {
     const { type, subject, at } = event;
+    const enabled = type === 'backend-enabled' && recordOf(subject, at);
+    if (enabled) changes.set(subject, { ...enabled, ejectedUntil: 0 });
     if (type !== 'backend-ejected' || at < (succeededAt.get(subject) ?? 0)) continue;
     const { failures = 0, failedAt = at, ejectedUntil = 0 } = recordOf(subject, at) ?? {};
     const { until } = detailOf(event);

@@ -94,8 +94,8 @@ function faultOf(
   }
   const failed = latestEvent(...FAILURES);
   const isSlow = failed?.type === 'origin-timeout';
-  // A later health status of `healthy` ends an ejection early.
-  const ejected = latestEvent('backend-ejected', 'backend-healthy');
+  // A later health status of `healthy` ends an ejection early, and so does `enable`.
+  const ejected = latestEvent('backend-ejected', 'backend-healthy', 'backend-enabled');
   const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {
     const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many requests failed';

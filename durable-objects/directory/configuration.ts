@@ -102,7 +102,16 @@ export class Configuration {
       env,
     });
     if (plan.type !== 'accepted') return plan;
-    this.#state.transaction(() => this.#store(plan, request.by, source));
+    const { edit, by } = request;
+    const enabled =
+      edit.type === 'setBackendState' && edit.state === 'active' && `${edit.pool}/${edit.backend}`;
+    const at = Date.now();
+    this.#state.transaction(() => {
+      this.#store(plan, by, source);
+      if (enabled) this.#state.healthStatuses.recordEnabled(enabled, plan.after, at);
+    });
+    if (enabled)
+      this.#state.recordEvents([{ at, type: 'backend-enabled', subject: enabled, detail: { by } }]);
 
     const { warnings } = plan;
     const job = plan.resize.type === 'job' ? this.#jobs.status() : null;
@@ -115,7 +124,7 @@ export class Configuration {
     deliveries.start();
     // A shard that is near capacity may be idle, and so send no report. If this fails, its next report does the same.
     if (plan.hasNewCountMax) ctx.waitUntil(this.#jobs.growIfNearCapacity().catch(() => {}));
-    this.#state.recordEvents(rules.eventsOfChange(accepted.version, request.edit, plan.newWarnings));
+    this.#state.recordEvents(rules.eventsOfChange(accepted.version, edit, plan.newWarnings));
     return { type: 'changed', ...accepted };
   }
 

@@ -32,6 +32,7 @@ export class EdgeSnapshots {
     const sendsConfig = edge.version !== version || edge.lacksRoutedSince === true || lacksLists;
     const members = state.discovered.all();
     const sendsLists = (sendsConfig || edge.healthEpoch !== healthEpoch) && Object.keys(members).length > 0;
+    const enabledAt = edge.healthEpoch !== healthEpoch && state.healthStatuses.enabledAt();
     return {
       version,
       healthEpoch,
@@ -39,6 +40,7 @@ export class EdgeSnapshots {
       config: sendsConfig ? state.config.get().config : null,
       ...(sendsConfig && { routedSince: state.config.routedSince() }),
       health: edge.healthEpoch === healthEpoch ? null : state.healthStatuses.all(),
+      ...(enabledAt && { enabledAt }),
       ...(sendsLists && { members }),
       shardMap: edge.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: state.deployment,

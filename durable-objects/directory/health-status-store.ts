@@ -1,5 +1,6 @@
 // The Directory's table of every backend's health status, by which the edges route. A status is the majority vote of
 // the pool's vantages (probe locations), recounted each time one of them reports, falls silent, is added or is removed.
+// It also records when each backend was enabled, which reaches the edges with the statuses.
 import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import type { Config, Pool } from '../../core/config/schema/schema.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
@@ -8,7 +9,7 @@ import {
   majorityHealthStatus,
   vantageTimeoutMs,
 } from '../../core/load-balancing/health/vantage-majority.ts';
-import type { HealthStatus, HealthStatuses } from '../interfaces/directory.ts';
+import type { EnabledAt, HealthStatus, HealthStatuses } from '../interfaces/directory.ts';
 import type { MetaStore } from './meta-store.ts';
 import { VantageStore } from './vantage-store.ts';
 
@@ -48,12 +49,28 @@ export class HealthStatusStore {
   all(): HealthStatuses {
     const rows = this.#sql.exec<HealthStatusRow>('SELECT * FROM verdicts').toArray();
     const byPool = new Map<string, [string, HealthStatus][]>();
+    // An edge recounts a pool's tiers when it gets new statuses for it, so a pool without health checks needs an entry too.
+    for (const name of Object.keys(this.enabledAt() ?? {})) byPool.set(name.slice(0, name.indexOf('/')), []);
     for (const row of rows) {
       const ofPool = byPool.get(row.pool) ?? [];
       ofPool.push([row.backend, statusOf(row)]);
       byPool.set(row.pool, ofPool);
     }
     return Object.fromEntries([...byPool].map(([pool, statuses]) => [pool, Object.fromEntries(statuses)]));
+  }
+
+  enabledAt(): EnabledAt | undefined {
+    return this.#meta.read('enabledAt') as EnabledAt | undefined;
+  }
+
+  /** Call within a transaction. `name` is "POOL/BACKEND". Forgets the backends that have been removed. */
+  recordEnabled(name: string, { pools }: Config, nowMs: number): void {
+    const names = new Set(
+      Object.entries(pools).flatMap(([pool, { backends }]) => backends.map(({ id }) => `${pool}/${id}`)),
+    );
+    const kept = Object.entries(this.enabledAt() ?? {}).filter(([other]) => names.has(other));
+    this.#meta.write('enabledAt', { ...Object.fromEntries(kept), [name]: nowMs });
+    this.bumpEpoch();
   }
 
   /**

@@ -23,6 +23,7 @@ interface DirectoryRecord extends Registrations {
 const LOCAL_NAMES = [
   'standing',
   'healthEpoch',
+  'enabledAt',
   'uselessHome',
   'settledAt',
   'jobProgress',

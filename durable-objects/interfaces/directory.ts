@@ -26,6 +26,9 @@ export type { ReplicaInfo, ShardGroup, ShardMap };
 /** Health statuses by pool and backend id. A backend without one has the state in its pool's `health.initial`. */
 export type HealthStatuses = Record<string, Record<string, HealthStatus>>;
 
+/** When `enable` was last called, in epoch ms, by "POOL/BACKEND". It ends the ejections from before then. */
+export type EnabledAt = Readonly<Record<string, number>>;
+
 export interface HealthStatus {
   readonly state: HealthState;
   /** Epoch ms. */
@@ -66,6 +69,8 @@ export interface SnapshotReply {
    */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses | null;
+  /** Sent with `health`, if any backend has been enabled. */
+  readonly enabledAt?: EnabledAt | undefined;
   /** Sent with `config` or `health`, if any pool has discovered backends. They are already in `config`. */
   readonly members?: DiscoveredByPool | undefined;
   readonly shardMap: ShardMap | null;

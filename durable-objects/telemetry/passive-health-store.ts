@@ -1,8 +1,12 @@
 // Records which backends are failing client requests, as the isolates report it, for metrics, alerts and the health
 // API. It is not used for routing: each isolate ejects backends by itself. Healthy backends cost no row and no write.
 import { isFuture } from '../../core/clock-steps.ts';
-import { isExpired, type PassiveHealth, passiveHealthChanges } from '../../core/metrics/passive-health.ts';
-import type { TelemetryBatch } from '../interfaces/telemetry.ts';
+import {
+  isExpired,
+  type PassiveHealth,
+  passiveHealthChanges,
+  type Report,
+} from '../../core/metrics/passive-health.ts';
 
 export class PassiveHealthStore {
   readonly #sql: SqlStorage;
@@ -22,7 +26,7 @@ export class PassiveHealthStore {
   }
 
   /** Call it within a transaction, and `onRollback` if that fails. */
-  applyBatch(batch: TelemetryBatch, nowMs: number): void {
+  applyBatch(batch: Report, nowMs: number): void {
     this.discardFuture(nowMs);
     const changes = passiveHealthChanges(this.#read(), batch);
     if (changes.size === 0) return;

@@ -237,7 +237,7 @@ const backends = () => import('./backends.ts');
 for (const [action, description] of [
   ['drain', 'Stops new requests to a backend, except those of sticky sessions.'],
   ['disable', 'Stops all requests to a backend.'],
-  ['enable', 'Puts a drained or disabled backend back into service.'],
+  ['enable', 'Puts a drained, disabled or ejected backend back into service.'],
 ] as const) {
   command<ChangeFlags>(
     program,

@@ -8,7 +8,7 @@ import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
 /**
  * Returns epoch ms, or null if the backend is not ejected. As a side effect, a newer health status of "healthy" ends
- * the ejection.
+ * the ejection, and so does a later `enable`.
  */
 export function ejectedUntil(
   snapshot: EdgeSnapshot,
@@ -19,6 +19,8 @@ export function ejectedUntil(
   if (outliers.ejectedUntil(backend, nowMs) === null) return null;
   const status = healthStatusOf(snapshot, name, backend);
   if (status?.state === 'healthy') outliers.recordHealthy(backend, status.since, nowMs);
+  const enabledAt = snapshot.enabledAt?.[`${name}/${backend}`];
+  if (enabledAt !== undefined) outliers.recordHealthy(backend, enabledAt, nowMs);
   return outliers.ejectedUntil(backend, nowMs);
 }
 

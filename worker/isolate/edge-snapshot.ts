@@ -5,7 +5,12 @@
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import { type DiscoveredByPool, withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
-import type { HealthStatuses, ShardMap, SnapshotReply } from '../../durable-objects/interfaces/directory.ts';
+import type {
+  EnabledAt,
+  HealthStatuses,
+  ShardMap,
+  SnapshotReply,
+} from '../../durable-objects/interfaces/directory.ts';
 
 export interface EdgeSnapshot {
   readonly version: number;
@@ -16,6 +21,7 @@ export interface EdgeSnapshot {
   /** For each route of `config`: since when it has had its URLs and pools, epoch ms. Absent if that is unknown. */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses;
+  readonly enabledAt?: EnabledAt | undefined;
   /** The discovered backends, which are also in `config`. Absent if there have been none. */
   readonly members?: DiscoveredByPool;
   readonly shardMap: ShardMap;
@@ -64,6 +70,7 @@ export function merge(known: EdgeSnapshot | null, update: SnapshotUpdate): EdgeS
     ...(members && { members }),
     routedSince: isNewerConfig ? update.routedSince : known?.routedSince,
     health,
+    enabledAt: isNewerHealth ? update.enabledAt : known?.enabledAt,
     shardMap:
       known && update.shardMap && update.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,
     deployment: update.deployment ?? known?.deployment,

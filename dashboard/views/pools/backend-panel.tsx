@@ -7,7 +7,7 @@ import type { BackendDocument, PoolDocument } from '../../../core/config/schema/
 import { api } from '../../api/call.ts';
 import { stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
-import type { BackendRow } from '../../parts/backend-rows.ts';
+import { type BackendRow, isProblem } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { type Action, useAction } from '../../parts/use-action.ts';
@@ -167,7 +167,7 @@ function Actions({ target, pool, row, backend, preview, onPreview, situationAfte
   return (
     <>
       <ul class="acts">
-        {actionsFor(state).map((name) => (
+        {actionsFor(state, isProblem(row.state)).map((name) => (
           <Act
             key={`${row.pool}/${row.id} ${name}`}
             row={row}

@@ -12,12 +12,13 @@ export const ACTIONS = {
 } as const;
 export type ActionName = keyof typeof ACTIONS;
 
-/** The order never changes. */
-export const actionsFor = (state: 'active' | 'draining' | 'disabled'): ActionName[] =>
-  (Object.keys(ACTIONS) as ActionName[]).filter((name) => ACTIONS[name].state !== state);
+/** The order never changes. A backend with a problem may be ejected in some isolate, which `enable` ends. */
+export const actionsFor = (state: 'active' | 'draining' | 'disabled', hasProblem = false): ActionName[] =>
+  (Object.keys(ACTIONS) as ActionName[]).filter((name) => ACTIONS[name].state !== state || hasProblem);
 
 export interface Situation {
   readonly id: string;
+  readonly isActive?: boolean;
   /** Whether the backend currently gets requests. */
   readonly isTaking: boolean;
   /** Whether it gets some although it is unhealthy, since too few others are healthy. */
@@ -49,6 +50,8 @@ export function consequenceOf(action: ActionName, situation: Situation): Consequ
   const { isTaking, isLastResort, isPinned, inFlight, share, shareAfter, gains } = situation;
   const what = isPinned ? 'keys' : 'requests';
   if (action === 'enable') {
+    if (situation.isActive)
+      return only('Ends an ejection, without a new configuration. Failed health checks still keep it out.');
     if (shareAfter === 0) return only('It gets requests again once it is healthy.');
     return only(`It gets ${percent(shareAfter)} of the ${what} again.`);
   }

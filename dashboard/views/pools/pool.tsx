@@ -141,6 +141,7 @@ function Backends({ target, pool: configured, health: reported, chosen, children
     const after = sharesAfter(wanted);
     return {
       id: row.id,
+      isActive: seenOf.administrative === 'active',
       isTaking: now.has(row.id),
       isLastResort: down.includes(row.id) && (row.perSecond ?? 0) > 0 && now.size === 0,
       inFlight: row.inFlight,

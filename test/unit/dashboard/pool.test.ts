@@ -83,6 +83,11 @@ describe('the consequences', () => {
     );
   });
 
+  it('include enable for an active backend that may be ejected', () => {
+    expect(actionsFor('active', true)).toEqual(['enable', 'drain', 'disable']);
+    expect(consequenceOf('enable', { ...situation, isActive: true }).text).toMatch(/^Ends an ejection/);
+  });
+
   it('keep their order, without the state that it has', () => {
     expect([actionsFor('active'), actionsFor('draining'), actionsFor('disabled')]).toEqual([
       ['drain', 'disable'],

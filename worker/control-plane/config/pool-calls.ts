@@ -139,7 +139,7 @@ export const POOL_CALLS: readonly Operation[] = [
       ...CHANGE,
       method: 'POST',
       path: `${BACKEND}/${verb}`,
-      summary: `Sets the backend's state to "${state}".`,
+      summary: `Sets the backend's state to "${state}"${state === 'active' ? ', and ends its ejection' : ''}.`,
       handle: (call) => changeConfig(call, { type: 'setBackendState', ...backendOf(call), state }),
     }),
   ),

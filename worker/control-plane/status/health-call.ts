@@ -7,6 +7,7 @@ import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { monitorVantagesOf } from '../../../core/discovery/discovered-backends.ts';
 import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
+import type { EnabledAt } from '../../../durable-objects/interfaces/directory.ts';
 import { callDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import type { Problem } from '../../api/problem.ts';
@@ -48,7 +49,13 @@ export async function healthOf(call: Call): Promise<Health & { readonly config: 
       );
       const passive = await pendingPassive;
       const passiveOf = (backend: string) => passive.get(`${name}/${backend}`);
-      const described = poolHealth(pool, healthStatuses, probes, ejectionsOf(call, name), passiveOf);
+      const described = poolHealth(
+        pool,
+        healthStatuses,
+        probes,
+        ejectionsOf(call, name, reply.enabledAt),
+        passiveOf,
+      );
       return [name, { ...described, ...(await pendingLookups) }] as const;
     }),
   );
@@ -77,11 +84,16 @@ async function passiveHealthOf(
 }
 
 /** Ejections by this edge. It knows none of a pool that it has not used. */
-function ejectionsOf({ edge }: Call, name: string): (backend: string) => number | null {
+function ejectionsOf(
+  { edge }: Call,
+  name: string,
+  enabledAt: EnabledAt | undefined,
+): (backend: string) => number | null {
   const snapshot = edge.snapshots.peek();
   const pool = snapshot && edge.pools.get(snapshot, name);
   if (!pool) return () => null;
-  return (backend) => ejectedUntil(snapshot, pool, backend, edge.now());
+  // An idle isolate has an old snapshot.
+  return (backend) => ejectedUntil({ ...snapshot, enabledAt }, pool, backend, edge.now());
 }
 
 /** Never rejects. */
