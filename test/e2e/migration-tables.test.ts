@@ -14,6 +14,7 @@ import { REWRITES } from '../migration/scenarios/rewrites.ts';
 import { SITE_RULES } from '../migration/scenarios/site-rules.ts';
 import { type OriginId, type ProxyUnderTest, Site } from '../migration/site.ts';
 import { closedUrl } from '../support/closed-url.ts';
+import { startHaproxy } from '../support/haproxy.ts';
 import { startSharedDnsmasq } from '../support/name-servers.ts';
 import { startNginxServers } from '../support/nginx.ts';
 import { onlyIf } from '../support/only-if.ts';
@@ -109,6 +110,26 @@ describe.concurrent('rows', () => {
   );
   describe('in nginx', needs('nginx'), () => {
     tryAll(OF_NGINX, (all) => startNginxServers((listen) => nginxConfig(all, listen), NGINX_FILES));
+  });
+
+  describe('in HAProxy', needs('haproxy'), () => {
+    const backup = TRIED.filter(({ row }) => row.there.includes('allbackups'));
+    tryAll(backup, async ([prepared]) => {
+      const { row, origins, beside } = prepared as PreparedRow;
+      const [down, up = ''] = beside.map((url) => new URL(url).host);
+      const own = row.there
+        .replaceAll('`', '')
+        .replace('server b', `server b ${new URL(origins.b.url).host}`)
+        .split(', ');
+      const shared = [
+        'balance roundrobin',
+        'option httpchk',
+        'option redispatch 1',
+        'default-server check',
+        `server down ${down}`,
+      ];
+      return { ...(await startHaproxy(up, [...shared, ...own].join('\n'))), tlsUrl: '' };
+    });
   });
 
   // A configuration has one `routeDefaults`, so rows with their own get an edge of their own.

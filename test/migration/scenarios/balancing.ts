@@ -82,11 +82,12 @@ export const BALANCING: readonly Scenario[] = [
   { rows: ['steering by proximity'], run: always('b') },
   { rows: ['fallback pool'], beside: [], backend: { state: 'disabled' }, run: always('c') },
   {
-    rows: ['server b backup'],
+    rows: ['server b backup', 'server b check backup'],
+    beside: ['closed', 'a'],
     async run(site) {
-      await always('a')(site);
+      expect(await site.served(60)).toBe('a'.repeat(60));
       site.origins.a.script({ fault: 'reset' });
-      expect(await site.served(2)).toBe('bb');
+      await waitUntil(async () => (await site.served(2)) === 'bb');
     },
   },
   {
