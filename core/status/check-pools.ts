@@ -11,6 +11,7 @@ import { counted, listed, plain } from '../text/plain-text.ts';
 import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { PoolAttempts } from './failing-backends.ts';
+import { missingPages } from './missing-pages.ts';
 import { type BackendSeen, newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
 
 /** The limit per pool. Further backends are only counted. */
@@ -33,6 +34,7 @@ interface BackendFault {
   readonly isSlow?: boolean;
   /** It fails far more often than its peers, so clients get errors whenever it is not ejected. */
   readonly isOutlier?: boolean;
+  readonly lacksPages?: boolean;
 }
 
 export interface PoolsReport {
@@ -54,7 +56,12 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
     const faults = inRotation.flatMap((backend) => {
       const backendHealth = Object.hasOwn(seen, backend.id) ? seen[backend.id] : undefined;
       const fault = faultOf(name, pool, backend, backendHealth, inputs);
-      return outlierFault(name, backend, fault, attempts, inputs) ?? fault ?? [];
+      return (
+        outlierFault(name, backend, fault, attempts, inputs) ??
+        fault ??
+        missingPagesFault(name, pool, backend, inputs) ??
+        []
+      );
     });
     const unusable = faults.filter(({ type }) => type !== 'failing');
     summaries.push([name, { backends: pool.backends.length, usable: inRotation.length - unusable.length }]);
@@ -154,6 +161,21 @@ function outlierFault(
   return { backend, type, what, since: compared?.since ?? event?.at ?? null, event, isOutlier: true };
 }
 
+function missingPagesFault(
+  name: string,
+  pool: Pool,
+  backend: Backend,
+  { stats }: StatusInputs,
+): BackendFault | null {
+  const compared = stats.type === 'known' ? missingPages(name, pool, backend.id, stats.value) : null;
+  if (compared === null) return null;
+  const { own, peers, since } = compared;
+  const what =
+    `backend ${plain(`${name}/${backend.id}`)} answers nearly every request with 404: ${own.failed} of ${own.attempts}, ` +
+    `against ${peers.failed} of ${peers.attempts} at other backends`;
+  return { backend, type: 'failing', what, since, event: null, lacksPages: true };
+}
+
 const isError = ({ type, isOutlier = false }: BackendFault): boolean =>
   isOutlier || type === 'unbound' || type === 'unhealthy';
 
@@ -170,13 +192,13 @@ function problemOf(name: string, pool: Pool, fault: BackendFault, commands: Comm
     event: event?.id ?? null,
   } as const;
   if (type === 'unbound') return { ...problem, todo: `In the backend's \`binding\`, ${BINDING_ADVICE}` };
-  if (fault.isOutlier) {
+  if (fault.isOutlier || fault.lacksPages) {
     const disable = commands.post(['pools', name, 'backends', backend.id, 'disable']);
     const remove = isDiscovered(backend) ? '' : `. To take it out of the pool: ${disable}`;
-    return {
-      ...problem,
-      todo: `Check the log of the server ${location}. List its failed requests: ${commands.get('traffic')}${remove}`,
-    };
+    const check = fault.lacksPages
+      ? `Check that the server ${location} has the same release, files and virtual hosts as the others`
+      : `Check the log of the server ${location}. List its failed requests: ${commands.get('traffic')}`;
+    return { ...problem, todo: check + remove };
   }
   const start = isSlow ? `The server ${location} ${SLOW_ADVICE}` : `Start or repair the server ${location}`;
   const todo = pool.health

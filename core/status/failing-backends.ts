@@ -12,14 +12,17 @@ export interface Comparison {
   readonly since: number;
 }
 
-const NONE: Attempts = { attempts: 0, failed: 0 };
+export const NONE: Attempts = { attempts: 0, failed: 0 };
 /** A backend that serves requests has recovered after this long without a failure. */
 const RECOVERED_MS = 60_000;
 
-const plus = (a: Attempts, b: Attempts, sign = 1): Attempts => ({
+export const plus = (a: Attempts, b: Attempts, sign = 1): Attempts => ({
   attempts: a.attempts + sign * b.attempts,
   failed: a.failed + sign * b.failed,
 });
+
+export const isSticky = ({ strategy, affinity }: Pool): boolean =>
+  affinity.type !== 'none' || HASHING.includes(strategy.type);
 
 export class PoolAttempts {
   /** The newest first. */
@@ -29,12 +32,11 @@ export class PoolAttempts {
   readonly #ofBrokenUrl: number;
 
   constructor(name: string, { pools, routes }: Config, { tens = [], failing = [] }: Partial<StatsSeen>) {
-    const { strategy, affinity } = pools[name] as Pool;
     this.#tens = tens.toReversed().map(({ second, backends }) => {
       const byId = new Map(Object.entries((Object.hasOwn(backends, name) && backends[name]) || {}));
       return { at: 1_000 * second, byId, all: [...byId.values()].reduce((a, b) => plus(a, b), NONE) };
     });
-    this.#isSticky = affinity.type !== 'none' || HASHING.includes(strategy.type);
+    this.#isSticky = isSticky(pools[name] as Pool);
     const isReached = (id: string) => {
       const { pool = '', split = [] } = routes.find((route) => route.id === id) ?? {};
       return [pool, pools[pool]?.fallbackPool, ...split.map((part) => part.pool)].includes(name);

@@ -2,7 +2,7 @@
 // second-ring.ts keeps five minutes of them for the statistics.
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import { addDuration, type DurationHistogram } from '../../core/metrics/duration-histogram.ts';
-import type { AttemptCount, TruncatedCount } from '../interfaces/telemetry.ts';
+import type { AttemptCount, TelemetryBatch, TruncatedCount } from '../interfaces/telemetry.ts';
 import type { SecondCounters } from './second-counters.ts';
 
 /** The most backends in one interval. Further ones are counted under OTHER. */
@@ -13,6 +13,7 @@ export interface BackendTen {
   readonly backend: string;
   attempts: number;
   failed: number;
+  notFound: number;
   readonly durations: DurationHistogram;
 }
 
@@ -34,7 +35,7 @@ function backendIn(ten: BackendTens, item: Pick<BackendTen, 'pool' | 'backend'>)
   const isFull = ten.size >= BACKENDS_MAX && !ten.has(keyOf(item.pool, item.backend));
   const [pool, backend] = isFull ? [OTHER, OTHER] : [item.pool, item.backend];
   const key = keyOf(pool, backend);
-  const known = ten.get(key) ?? { pool, backend, attempts: 0, failed: 0, durations: new Map() };
+  const known = ten.get(key) ?? { pool, backend, attempts: 0, failed: 0, notFound: 0, durations: new Map() };
   ten.set(key, known);
   return known;
 }
@@ -48,6 +49,10 @@ export const failuresOf = ({ outcome, count }: AttemptCount): number =>
 
 export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
   if (isBackendsTruncation(item)) backendIn(ten, item).failed += item.count;
+}
+
+export function countNotFound(ten: BackendTens, item: TelemetryBatch['requests'][number]): void {
+  if (item.status === '404' && item.backend !== '') backendIn(ten, item).notFound += item.count;
 }
 
 /** O(sample). */
@@ -65,17 +70,19 @@ type Stored = readonly [
   attempts: number,
   failed: number,
   durations: [number, number][],
+  notFound?: number,
 ];
 
 export function encodeTens(ten: BackendTens): string {
   return JSON.stringify(
     [...ten.values()].map(
-      ({ pool, backend, attempts, failed, durations }): Stored => [
+      ({ pool, backend, attempts, failed, durations, notFound }): Stored => [
         pool,
         backend,
         attempts,
         failed,
         [...durations].map(([bucket, weight]) => [bucket, Math.round(weight * 100) / 100]),
+        notFound,
       ],
     ),
   );
@@ -85,9 +92,9 @@ export function encodeTens(ten: BackendTens): string {
 export function decodeTens(text: string): BackendTens {
   const stored = text === '' ? [] : (JSON.parse(text) as Stored[]);
   return new Map(
-    stored.map(([pool, backend, attempts, failed, durations]) => [
+    stored.map(([pool, backend, attempts, failed, durations, notFound = 0]) => [
       keyOf(pool, backend),
-      { pool, backend, attempts, failed, durations: new Map(durations) },
+      { pool, backend, attempts, failed, notFound, durations: new Map(durations) },
     ]),
   );
 }

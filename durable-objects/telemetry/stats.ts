@@ -163,11 +163,12 @@ function countsOf(counters: SecondCounters): Counts & Pick<StatsSecond, 'pools'>
 
 function tenOf(second: number, seen: BackendTens): StatsTenSeconds {
   const pools = new Map<string, [string, BackendTraffic][]>();
-  for (const { pool, backend, attempts, failed, durations } of seen.values()) {
+  for (const { pool, backend, attempts, failed, notFound, durations } of seen.values()) {
     const figures = {
       // A body may break off after the interval in which its attempt was counted.
       attempts: Math.max(attempts, failed),
       failed,
+      ...(notFound > 0 && { notFound }),
       ...latencyOf(durations),
     };
     pools.set(pool, [...(pools.get(pool) ?? []), [backend, figures]]);

@@ -379,3 +379,25 @@ describe('a site with few failures', () => {
     expect(reports.join() + JSON.stringify(await product.api.events())).not.toContain('SECRET');
   });
 });
+
+it('names a backend that passes its probes and answers every page with 404', async () => {
+  const product = await startProduct({
+    mocks: [{ name: 'a', scripts: [{ on: '/page', answer: '404' }] }, { name: 'b' }],
+    config: (origins) => ({
+      pools: {
+        web: {
+          backends: origins.map(({ name, url }) => ({ id: name, url })),
+          strategy: { type: 'round-robin' },
+          health: { path: '/up' },
+        },
+      },
+      routes: [{ id: 'all', pool: 'web' }],
+    }),
+  });
+  onTestFinished(() => product.stop());
+  const problem = await waitUntil(async () => {
+    for (let i = 0; i < 30; i++) await (await fetch(`${product.url}/page`)).text();
+    return (await product.api.status()).problems.find(({ what }) => what.includes('with 404'));
+  });
+  expect(problem).toMatchObject({ severity: 'warning', subject: 'web/a' });
+});

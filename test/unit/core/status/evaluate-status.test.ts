@@ -7,6 +7,7 @@ import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { OVERFLOW } from '../../../../core/discovery/lookup-state.ts';
 import type { StoredEvent } from '../../../../core/events/event.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
+import { seededRandom } from '../../../../core/random.ts';
 import { evaluateStatus } from '../../../../core/status/evaluate-status.ts';
 import type {
   BackendSeen,
@@ -527,6 +528,41 @@ it('reports the evictions of all shards as one warning, with their namespaces', 
   });
   const what = expect.stringMatching(/42 keys.*shard-0.*shard-1.*sessions.*pages/);
   expect(status({ incidents }).problems).toMatchObject([{ severity: 'warning', subject: 'evictions', what }]);
+});
+
+describe('a backend that answers with 404', () => {
+  /** Each row is ten seconds, the oldest first, with the 404s among 20 requests to each backend. */
+  function named(rows: readonly number[][], change: Partial<StatusInputs> = {}): string[] {
+    const traffic = (notFound: number) => ({ attempts: 20, failed: 0, notFound, p50Ms: 1, p99Ms: 1 });
+    const tens = rows.map((row, i) => ({
+      second: NOW / 1_000 - 10 * (rows.length - i),
+      backends: { web: Object.fromEntries(row.map((count, j) => ['abc'[j], traffic(count)])) },
+    }));
+    const stats = known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, tens });
+    return status({ stats, ...change }).problems.map(({ severity, subject }) => `${severity} ${subject}`);
+  }
+  const well = [1, 1, 1];
+  const emptied = [20, 1, 1];
+
+  it('is a warning while its peers serve pages, until it does too', () => {
+    expect(named([well, [19, 1, 1]])).toEqual(['warning web/a']);
+    expect(named([[20, 20, 0]])).toEqual(['warning web/a', 'warning web/b']);
+    expect(named([emptied, well])).toEqual([]);
+    expect(named([well, [20]])).toEqual([]);
+  });
+
+  it.each([0.5, 0.7, 0.9, 1])('is not named if a share of %d of all requests gets 404', (ratio) => {
+    const random = seededRandom(1);
+    const count = () => Array.from({ length: 20 }).filter(() => random.next() < ratio).length;
+    for (let i = 0; i < 200; i++) expect(named([well, well.map(count), well.map(count)])).toEqual([]);
+  });
+
+  it('must have served no page for a minute if requests are hashed', () => {
+    const pools = poolsOf({ ...document, pools: { web: { backends, strategy: { type: 'rendezvous' } } } });
+    expect(named([well, ...Array(6).fill(emptied)], { pools })).toEqual(['warning web/a']);
+    expect(named([well, ...Array(5).fill(emptied)], { pools })).toEqual([]);
+    expect(named(Array(9).fill([19, 1, 1]), { pools })).toEqual([]);
+  });
 });
 
 describe('a backend that fails far more often than its peers', () => {
