@@ -1,6 +1,10 @@
 // Starts the programs that a lab needs, each as its own process. They end with the lab, however it ends.
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { repository } from '../../../local/support/repository.ts';
+
+/** The value of this variable for a program that a lab starts many times. */
+export const NODE_COMPILE_CACHE = join(repository, 'node_modules/.cache/node');
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {

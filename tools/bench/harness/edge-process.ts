@@ -8,7 +8,7 @@ import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { repository } from '../../../local/support/repository.ts';
 import { ApiClient } from '../../../worker/api/client.ts';
 import { until } from '../support/until.ts';
-import { ended, runNode } from './child.ts';
+import { ended, NODE_COMPILE_CACHE, runNode } from './child.ts';
 import { childrenRunning } from './process-usage.ts';
 import { removeFolder, temporaryFolder } from './temporary-folder.ts';
 
@@ -59,7 +59,7 @@ export async function startEdgeProcess(options: EdgeProcessOptions = {}): Promis
   // Without this, the product would believe that npm had started it, and would wait for the end of the lab's npm.
   const { npm_lifecycle_event: _, ...env }: NodeJS.ProcessEnv = { ...process.env, ...options.env };
   // The torture lab starts the product hundreds of times.
-  env.NODE_COMPILE_CACHE ??= join(repository, 'node_modules/.cache/node');
+  env.NODE_COMPILE_CACHE ??= NODE_COMPILE_CACHE;
   const source = options.origins?.flatMap((origin) => ['--origin', origin]) ?? ['--config', configFile];
   const own = ['--port', '0', '--state', stateDir, ...source];
   if (options.backups) own.push('--backups', options.backups);

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
-import { ended, run, runNode } from '../harness/child.ts';
+import { ended, NODE_COMPILE_CACHE, run, runNode } from '../harness/child.ts';
 import { written } from '../harness/neighbours/neighbour.ts';
 import { temporaryFolder } from '../harness/temporary-folder.ts';
 import { pause, until } from '../support/until.ts';
@@ -62,7 +62,10 @@ export class AppServer {
       return until(() => this.#responds(), 'gunicorn to respond', START_TIMEOUT_MS);
     }
     const args = ['tools/bench/incidents/node-app.ts', this.name, `${this.#port}`];
-    const child = runNode(args, { stdio: ['ignore', 'pipe', 'inherit', 'ipc'] });
+    const child = runNode(args, {
+      env: { NODE_COMPILE_CACHE, ...process.env },
+      stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+    });
     this.#adopt(child);
     await turn;
     this.behave(behavior);

@@ -63,7 +63,9 @@ export async function play(
     onStarted?.();
     if (!isCold) await pause(leadInMs);
 
-    const stalls = lanes.map(({ balancer }) => longestStall(balancer, end.signal));
+    const beganAt = isCold ? 0 : performance.now();
+    // Pings cost CPU time too. The first column has a cache and so the most work, and stalls first.
+    const stalls = lanes.slice(0, 1).map(({ balancer }) => longestStall(balancer, end.signal));
     let recoveredAt: number | undefined;
     await incident.play({
       ...site,
@@ -84,7 +86,7 @@ export async function play(
       name: contender.name,
       side: contender.side,
       version,
-      ...tallyOf({ outcomes: outcomes[i] ?? [], arrivals, feature, recoveredAt }),
+      ...tallyOf({ outcomes: outcomes[i] ?? [], arrivals, feature, beganAt, recoveredAt }),
     }));
     return { name, summary, goal, columns, skipped, stallMs };
   } finally {

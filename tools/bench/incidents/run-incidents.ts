@@ -30,7 +30,8 @@ interface IncidentsFlags {
 
 /** Every visitor has a session by then, and Roundel is about halfway between two probes. */
 const LEAD_IN_MS = 6_000;
-const PARALLEL = 3;
+/** An incident takes up to half a core, and more while it starts. Three at a time would saturate two cores. */
+const PARALLEL = 2;
 
 export function addIncidentsOptions(command: Command): void {
   const quick = INCIDENTS.filter(({ isInQuick }) => isInQuick).map(({ name }) => name);

@@ -27,12 +27,14 @@ export interface Evidence {
   /** The ids that reached an origin, through any balancer. */
   readonly arrivals: readonly string[];
   readonly feature?: Site['feature'];
+  /** The start of the incident. A request that was slow before it only met a process that was warming up. */
+  readonly beganAt?: number;
   readonly recoveredAt?: number | undefined;
 }
 
 const SLOW_MS = 1_000;
 
-export function tallyOf({ outcomes, arrivals, feature, recoveredAt }: Evidence): Tally {
+export function tallyOf({ outcomes, arrivals, feature, beganAt = 0, recoveredAt }: Evidence): Tally {
   const count = (matches: (outcome: Outcome) => unknown) => outcomes.filter(matches).length;
   const arrivalsOf = ({ id }: Outcome) => arrivals.filter((arrived) => arrived === id).length;
   const failures: Record<string, number> = {};
@@ -44,7 +46,7 @@ export function tallyOf({ outcomes, arrivals, feature, recoveredAt }: Evidence):
     failedGets: count(({ method, failure }) => failure && method === 'GET'),
     failedPosts: count(({ method, failure }) => failure && method === 'POST'),
     failures,
-    slow: count(({ server, sentAt, endedAt }) => server && endedAt - sentAt > SLOW_MS),
+    slow: count(({ server, sentAt, endedAt }) => server && endedAt > beganAt && endedAt - sentAt > SLOW_MS),
     originRequests: sum(outcomes.map(arrivalsOf)),
     repeatedPosts: count((outcome) => outcome.method === 'POST' && arrivalsOf(outcome) > 1),
     ...(feature === 'fallback' && { maintenancePages: count(({ server }) => server === 'fallback') }),

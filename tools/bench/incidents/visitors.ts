@@ -73,7 +73,8 @@ export class Visitors {
     const startedAt = performance.now();
     const outcomes: Promise<Outcome>[] = [];
     for (const visit of visitsOf(seed, this.#habits)) {
-      await pause(Math.max(0, startedAt + visit.dueMs - performance.now()));
+      const waitMs = startedAt + visit.dueMs - performance.now();
+      if (waitMs > 0) await pause(waitMs);
       if (end.aborted) break;
       outcomes.push(this.send(visit));
     }

@@ -81,6 +81,11 @@ describe('counting', () => {
     });
   });
 
+  it('does not count what was slow before the incident', () => {
+    const outcomes = outcomesOf({ ...POOL, endedAt: 1_500 }, { ...POOL, endedAt: 2_500 });
+    expect(tallyOf({ outcomes, arrivals: [], beganAt: 2_000 }).slow).toBe(1);
+  });
+
   it('counts only its own arrivals, and only POSTs as repeated', () => {
     const outcomes = outcomesOf(POOL, { ...POOL, method: 'POST' }, { ...FAILED, method: 'POST' });
     const arrivals = ['0', '0', '1', '2', '2', 'other', 'other'];
