@@ -2,7 +2,7 @@
 // that it cannot reach. A Worker gets a response where `fetch` in other runtimes rejects; here both count as the same
 // failure. Source: support/troubleshooting/http-status-codes.
 import { errorCodeOf, errorFormatOf, type StatusAndHeaders } from './error-code.ts';
-import { isAddress } from './transport.ts';
+import { isAddress, NotSent } from './transport.ts';
 
 export interface PlatformFailure {
   readonly code: 'origin-unreachable' | 'origin-timeout';
@@ -24,6 +24,11 @@ export class FailedByPlatform extends Error {
     super(failure.detail);
     this.failure = failure;
   }
+}
+
+/** True if a transport's error shows that the backend has received no part of the request. */
+export function provesUnsent(error: unknown): boolean {
+  return error instanceof NotSent || (error instanceof FailedByPlatform && error.failure.isUnsent);
 }
 
 /**

@@ -1,14 +1,6 @@
-// Chooses the transport for a request to a backend: the runtime's `fetch` if that can send it unchanged, otherwise a
-// socket, or `fetch` again if sockets are refused. On Cloudflare both have limits: `fetch` accepts no IP addresses
-// (workers/platform/known-issues), and sockets cannot connect to Cloudflare's own addresses
-// (workers/runtime-apis/tcp-sockets), where most sites are. User requests and health checks follow the same rule.
+// What the transports to a backend have in common: the platform's limits that they have run into, host names, the connect
+// timeout, and the errors which prove that nothing was sent. plan-transports.ts chooses among them.
 import { parseIp } from '../http/ip.ts';
-
-/**
- * `renamed`: by fetch with the name of the Host header in the URL, and `resolveOverride` to reach the backend's
- * address.
- */
-export type OriginTransport = 'fetch' | 'socket' | 'renamed';
 
 /**
  * When requests to one backend last ran into each platform limit, as epoch ms. Each one is assumed to hold for
@@ -19,26 +11,10 @@ export interface TransportLimits {
   socketRefusedAt: number;
   /** Cloudflare responded from its cache although the request disabled it. */
   cacheMetAt: number;
-  /** A fetch has got a response from it. */
-  hasResponded: boolean;
-}
-
-export interface Destination {
-  /** The backend's scheme://host[:port]. */
-  readonly origin: string;
-  /** The Host header, if it differs from the host of the URL. */
-  readonly host: string | undefined;
-  /** Path and query. */
-  readonly target: string;
-  /**
-   * The chunked body may be left unfinished. If the origin has responded by then, `fetch` would end it as if it were
-   * complete.
-   */
-  readonly mayBeTruncated?: boolean | undefined;
 }
 
 /** After this time a refused transport is tried again, since DNS records and cache rules may have been corrected. */
-const REFUSED_MS = 60_000;
+export const REFUSED_MS = 60_000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export function newTransportLimits(): TransportLimits {
@@ -46,24 +22,7 @@ export function newTransportLimits(): TransportLimits {
     addressRefusedAt: NEVER,
     socketRefusedAt: NEVER,
     cacheMetAt: NEVER,
-    hasResponded: false,
   };
-}
-
-/**
- * `fetch` sends the URL's host as Host and re-encodes some characters. A socket sends everything unchanged, but costs
- * more CPU, and on Cloudflare a connection for each request. O(target).
- */
-export function chooseTransport(
-  destination: Destination,
-  limits: TransportLimits,
-  nowMs: number,
-): OriginTransport {
-  if (nowMs - limits.addressRefusedAt < REFUSED_MS) return 'socket';
-  if (destination.host === undefined && isSentUnchanged(destination.target) && !destination.mayBeTruncated)
-    return 'fetch';
-  const isRefused = nowMs - limits.socketRefusedAt < REFUSED_MS;
-  return (isRefused ? transportWithoutSocket(destination) : null) ?? 'socket';
 }
 
 /**
@@ -78,17 +37,6 @@ export function needsSocketOnCloudflare(origin: string): boolean {
 /** True if `fetch` should use `cache: "no-store"`, which adds two headers to the request. O(1). */
 export function mustBypassPlatformCache({ cacheMetAt }: TransportLimits, nowMs: number): boolean {
   return nowMs - cacheMetAt < REFUSED_MS;
-}
-
-/** The remaining transport on Cloudflare if no socket can be opened; null = none. */
-export function transportWithoutSocket({
-  origin,
-  host,
-}: Pick<Destination, 'origin' | 'host'>): OriginTransport | null {
-  const hostname = hostnameOf(origin);
-  if (isAddress(hostname)) return null;
-  if (host === undefined) return 'fetch';
-  return mayShareZone(hostname, hostnameOf(host)) ? 'renamed' : null;
 }
 
 /** The URL's origin for `renamed`, with the backend's own port. */
@@ -144,8 +92,11 @@ export function openMsOf(limitMs: number): number {
   return Math.min(OPEN_MS_MAX, Math.ceil(limitMs / 2));
 }
 
+/** The backend has certainly received no part of the request. */
+export class NotSent extends Error {}
+
 /** No connection could be opened, so nothing was sent. The runtime gives no reliable reason. */
-export class SocketNotOpened extends Error {
+export class SocketNotOpened extends NotSent {
   override readonly name = 'SocketNotOpened';
   /** True if the connection timed out. */
   readonly isSilent: boolean;

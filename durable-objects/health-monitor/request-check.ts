@@ -7,7 +7,6 @@ import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
 import type { TransportLimits } from '../../core/origins/transport.ts';
 import type { ProbeResponse } from './check-response.ts';
-import { fetchThroughBinding } from './fetch-check.ts';
 import type { ProbeAddress } from './probe-address.ts';
 import { sendCheck } from './send-check.ts';
 
@@ -62,8 +61,9 @@ export async function requestCheck(
       signal,
       transportHistory,
       isOnCloudflare,
+      binding: backend.binding,
     };
-    const response = await (backend.binding ? fetchThroughBinding(sent, backend.binding) : sendCheck(sent));
+    const response = await sendCheck(sent);
     const location = response.fields.get('location');
     if (!check.followRedirects || !REDIRECTS.has(response.status) || location === undefined) return response;
     if (redirects === REDIRECTS_MAX) throw new RefusedRedirect(`more than ${REDIRECTS_MAX} redirects`);

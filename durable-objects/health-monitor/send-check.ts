@@ -1,21 +1,21 @@
-// Sends one request of a health check over the same transport as client requests (core/origins/transport.ts): plain
-// `fetch`, a raw socket, or a "renamed" `fetch`, whose URL has the desired Host and which connects to the backend with
-// `resolveOverride`. It falls back to another transport if the platform refuses one.
+// Sends one request of a health check. Its transport is chosen like that of a client's request
+// (core/origins/plan-transports.ts), except that a check uses no connection pool.
 import type { OriginUrl } from '../../core/config/values/origin-url.ts';
-import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
+import type { Binding } from '../../core/origins/binding.ts';
 import {
-  adviceOnHost,
-  chooseTransport,
+  mayBeProxied,
+  type PlannedTransport,
+  type TransportFacts,
+} from '../../core/origins/plan-transports.ts';
+import {
   hostnameOf,
-  isAddress,
-  needsSocketOnCloudflare,
   renamedOrigin,
   SocketNotOpened,
   type TransportLimits,
-  transportWithoutSocket,
 } from '../../core/origins/transport.ts';
+import { tryTransports } from '../../runtime/try-transports.ts';
 import type { ProbeResponse } from './check-response.ts';
-import { type FetchedCheck, fetchCheck, ServedByCache } from './fetch-check.ts';
+import { type FetchedCheck, fetchCheck, fetchThroughBinding, ServedByCache } from './fetch-check.ts';
 import { probeOverSocket } from './socket-probe.ts';
 
 export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
@@ -25,27 +25,33 @@ export interface CheckToSend extends Omit<FetchedCheck, 'resolveOverride'> {
   readonly host: string | undefined;
   /** The TLS server name, if it differs from the host of the URL. Only a socket can send it. */
   readonly serverName: string | undefined;
+  readonly binding: Binding<Fetcher> | undefined;
   readonly wantsBody: boolean;
   /** What this check learns is used by the next one. */
   readonly transportHistory: TransportLimits;
   readonly isOnCloudflare: boolean;
 }
 
-export async function sendCheck(check: CheckToSend): Promise<ProbeResponse> {
-  const { base, host, target, transportHistory } = check;
-  if (check.serverName !== undefined) return bySocket(check);
-  if (check.isOnCloudflare && needsSocketOnCloudflare(base)) return bySocket(check);
-  const transport = chooseTransport({ origin: base, host, target }, transportHistory, Date.now());
-  if (transport === 'renamed') return fetchRenamed(check);
-  if (transport === 'socket') return trySocket(check);
-  try {
-    return await fetchCheck(check);
-  } catch (error) {
-    const isRefused = error instanceof FailedByPlatform && error.failure.isAddressRefused;
-    if (!isRefused || !isAddress(hostnameOf(base))) throw error;
-    transportHistory.addressRefusedAt = Date.now();
-    return bySocket(check);
-  }
+export function sendCheck(check: CheckToSend): Promise<ProbeResponse> {
+  const { base, host, method, target, binding, signal } = check;
+  const facts: TransportFacts = {
+    platform: check.isOnCloudflare ? 'cloudflare' : 'self-hosted',
+    origin: base,
+    host,
+    method,
+    target,
+    hasBinding: binding !== undefined,
+    hasServerName: check.serverName !== undefined,
+  };
+  const send = (planned: PlannedTransport): Promise<ProbeResponse> => {
+    const { transport } = planned;
+    if (transport === 'binding' && binding !== undefined) return fetchThroughBinding(check, binding);
+    if (transport === 'fetch') return fetchCheck(check);
+    if (transport === 'renamed') return fetchRenamed(check);
+    const sent = bySocket(check);
+    return mayBeProxied(facts, planned) ? sent.catch((error) => rethrowWithCause(check, error)) : sent;
+  };
+  return tryTransports(facts, check.transportHistory, Date.now(), send, () => !signal.aborted);
 }
 
 function bySocket({
@@ -59,29 +65,15 @@ function bySocket({
 
 /**
  * A socket that does not open gives no reason. If `fetch` does get a response under the backend's own name, sockets
- * cannot reach it, as with everything that Cloudflare proxies. Otherwise the backend is down.
+ * cannot reach it, as with everything that Cloudflare proxies. Otherwise the backend is down, and `fetch` says why.
  */
-async function trySocket(check: CheckToSend): Promise<ProbeResponse> {
-  const { base, host, transportHistory } = check;
-  try {
-    return await bySocket(check);
-  } catch (error) {
-    if (!(error instanceof SocketNotOpened) || isAddress(hostnameOf(base))) throw error;
-    const directFetch = fetchCheck(check);
-    if (host === undefined) {
-      const response = await directFetch;
-      transportHistory.socketRefusedAt = Date.now();
-      return response;
-    }
-    await directFetch.catch((why: unknown) => {
-      if (!(why instanceof ServedByCache)) throw why;
+async function rethrowWithCause(check: CheckToSend, error: unknown): Promise<never> {
+  if (error instanceof SocketNotOpened) {
+    await fetchCheck(check).catch((cause: unknown) => {
+      if (!(cause instanceof ServedByCache)) throw cause;
     });
-    if (transportWithoutSocket({ origin: base, host }) === null) {
-      throw new Error(`it cannot be reached by a socket; ${adviceOnHost(base)}`);
-    }
-    transportHistory.socketRefusedAt = Date.now();
-    return fetchRenamed(check);
   }
+  throw error;
 }
 
 function fetchRenamed(check: CheckToSend): Promise<ProbeResponse> {

@@ -227,6 +227,7 @@ describe.each(['the pool', 'a service'])(
 
     it.for<EdgeRequest & { passHost?: boolean }>([
       { method: 'POST' },
+      { method: 'POST', passHost: false },
       { method: 'HEAD' },
       { headers: { authorization: 'NTLM abc' } },
       { headers: { authorization: 'negotiate abc' } },
@@ -298,17 +299,15 @@ describe.each(['the pool', 'a service'])(
         expect(origin.received.at(-1)).toMatchObject({ path: '/late', before: 0 });
       });
 
-    it('of fetch carry no POST if the backend announces a timeout below that of fetch', async (test) => {
-      const origin = await addOrigin(test, { passHost: false });
-      const isPostOnReused = async (seconds: number) => {
-        origin.respond = ({ socket, path }) =>
-          void socket.write(ok(path, `Keep-Alive: timeout=${seconds}\r\n`));
-        await get('/');
+    it('with TLS carry a POST only if they were in use a moment ago', async (test) => {
+      const origin = await addOrigin(test, { isTls: true, passHost: false });
+      const isPostOnReused = async () => {
         expect((await send({ method: 'POST' })).status).toBe(200);
         return origin.received.at(-1)?.before !== 0;
       };
-      await waitUntil(() => isPostOnReused(5));
-      expect(await isPostOnReused(4)).toBe(false);
+      await waitUntil(isPostOnReused);
+      await outlast(1_000);
+      expect(await isPostOnReused()).toBe(false);
     });
 
     it('of fetch drop a second response that comes with the first', async (test) => {

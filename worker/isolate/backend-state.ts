@@ -25,8 +25,6 @@ export interface BackendState {
   circuit: CircuitBreaker | null;
   /** When the backend last responded to a request; epoch ms. */
   lastResponseAt: number;
-  /** How long an idle connection may be reused, by the `Keep-Alive` of the last response to a fetch. */
-  reusableMs: number;
   /** When the last connect probe started (epoch ms), and the last probe's result. */
   probeStartedAt: number;
   lastProbe: ProbeRecord | null;
@@ -40,7 +38,6 @@ export function newBackendState(): BackendState {
     meter: new LoadMeter(),
     circuit: null,
     lastResponseAt: 0,
-    reusableMs: Number.POSITIVE_INFINITY,
     probeStartedAt: 0,
     lastProbe: null,
     events: new EventThrottle(),

@@ -12,15 +12,6 @@ export function authenticatesConnection(fields: Fields): boolean {
 }
 
 /**
- * Only a GET without a body, an upgrade or connection authentication. It can be sent again if the backend closes the
- * connection at that moment, and unlike with HEAD, no backend sends a body that is not expected.
- */
-export function mayShareConnection(method: string, fields: Fields, hasBody: boolean): boolean {
-  if (method !== 'GET' || hasBody) return false;
-  return !fields.some(([name]) => name === 'upgrade') && !authenticatesConnection(fields);
-}
-
-/**
  * True for the 408 with which some servers close an idle connection. Unlike other unsolicited bytes, it is not an
  * error.
  */

@@ -6,6 +6,7 @@ import { type NotRepeatable, whyNotRepeatable } from '../../../core/load-balanci
 import { readStream } from '../../../runtime/read-stream.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { bodyOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
+import { isWhole } from '../origin/streamed-body.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
 /**
@@ -40,7 +41,7 @@ export async function bodyToSend(
 
 /** True if another attempt would send the whole body. Call it after an attempt that has failed as `unsent`. */
 export function canResend(body: OriginBody): boolean {
-  return !(body instanceof ReadableStream);
+  return !(body instanceof ReadableStream) || isWhole(body);
 }
 
 /**

@@ -4,9 +4,8 @@
 
 import type { Release } from '../../../runtime/linger.ts';
 import type { TimeLimit } from '../../../runtime/waiting.ts';
-import { bodyBytesOf, isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
-import { observedBody } from '../origin/send-body.ts';
-import { fieldsOf } from '../request/headers.ts';
+import { isBodyOfGet, type OriginBody } from '../origin/origin-message.ts';
+import { streamedBodyOf } from '../origin/streamed-body.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { stageState } from '../request/stage-state.ts';
 
@@ -47,12 +46,12 @@ export function trackUpload(
   let isTooLarge = false;
   let hasEnded = false;
   let takenAt = edge.now();
-  const lengthBytes = bodyBytesOf(fieldsOf(request.headers));
+  const streamed = streamedBodyOf(body, request);
   const abort = (): void => {
     client.upload = 'aborted';
     controller.abort();
   };
-  const watched = observedBody(body, lengthBytes, {
+  streamed.observer = {
     onWaitFor(who) {
       client.uploadAwaitedSince = who === 'client' ? edge.now() : null;
       if (hasEnded) return;
@@ -68,11 +67,11 @@ export function trackUpload(
       if (isTooLarge) abort();
       return !isTooLarge;
     },
-  });
-  releases.set(state, watched.release);
+  };
+  releases.set(state, streamed.release);
   return {
-    body: watched.body,
-    mayBeTruncated: lengthBytes === null && bodyBytesMax !== null,
+    body,
+    mayBeTruncated: streamed.lengthBytes === null && bodyBytesMax !== null,
     timeoutReason() {
       if (client.upload === 'aborted') return 'the client aborted the request body';
       return client.uploadAwaitedSince === null

@@ -3,7 +3,7 @@
 // attempts/make-attempt.ts adds the accounting.
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { FailedByPlatform } from '../../../core/origins/platform-failure.ts';
-import { SocketNotOpened } from '../../../core/origins/transport.ts';
+import { NotSent, SocketNotOpened } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { TimeLimit } from '../../../runtime/waiting.ts';
 import type { OriginResponse } from './origin-message.ts';
@@ -75,8 +75,9 @@ export function failureOf(error: unknown): AttemptFailure {
     const { code, detail, status, isUnsent } = error.failure;
     return { type: 'failed', code, detail, status, ...(isUnsent ? { reach: 'unsent' } : {}) };
   }
-  if (error instanceof SocketNotOpened) {
-    const { message: detail, isSilent } = error;
+  if (error instanceof NotSent) {
+    const { message: detail } = error;
+    const isSilent = error instanceof SocketNotOpened && error.isSilent;
     const found = isSilent ? ({ probe: 'silent' } as const) : {};
     return { type: 'failed', code: 'origin-unreachable', detail, reach: 'unsent', ...found };
   }

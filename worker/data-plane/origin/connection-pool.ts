@@ -8,10 +8,16 @@ import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { Connection } from './connection.ts';
 import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';
+import { piecesFromEdge } from './pooled-body.ts';
 import { exchange, type Release, type SocketRequest, type SocketResponse } from './socket-fetch.ts';
 
 /** Less than the 5 s after which Node and Apache close an idle connection. */
 const IDLE_MS = 4_000;
+/**
+ * A request that cannot be repeated fails if it meets the close of its connection. Servers time out after a second or
+ * more, and not all of them announce it.
+ */
+const ONCE_IDLE_MS = 800;
 /** For all backends together. Each holds a read buffer. */
 const IDLE_MAX = 256;
 /** How long connections are not reused after a backend has sent bytes that belong to no response. */
@@ -19,6 +25,7 @@ const NO_REUSE_MS = 600_000;
 
 interface Idle {
   readonly connection: Connection;
+  readonly since: number;
   readonly timer: ReturnType<typeof setTimeout>;
 }
 
@@ -32,14 +39,15 @@ export class ConnectionPool {
   readonly #backends = new Map<string, Backend>();
   #idleCount = 0;
 
-  async fetch({ headers, signal }: Request): Promise<Response> {
+  async fetch(call: Request): Promise<Response> {
+    const { headers, signal } = call;
     const request: PoolRequest = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
     try {
       const {
         body,
         switched: _,
         ...head
-      } = await this.#send({ ...request, body: null, bodyBytes: null, signal });
+      } = await this.#send({ ...request, body: await bodyOf(call, request), signal });
       return replyOf({ head, hasBody: body !== null }, body);
     } catch (error) {
       // The runtime would log a thrown error, and lose its class.
@@ -47,22 +55,23 @@ export class ConnectionPool {
     }
   }
 
-  async #send(request: SocketRequest): Promise<SocketResponse> {
+  async #send(request: SocketRequest & PoolRequest): Promise<SocketResponse> {
     const backend = this.#backendAt(request);
     const release: Release = (...released) => this.#release(backend, ...released);
     const idle = backend.idle.at(-1);
-    if (idle !== undefined) {
+    if (idle !== undefined && (!request.isOnce || Date.now() - idle.since < ONCE_IDLE_MS)) {
       this.#remove(backend, idle);
       // The backend may have just closed the idle connection, perhaps with a 408, so a failure is retried on a new one.
       try {
         const response = await exchange(idle.connection, request, release);
-        if (response.status !== 408) return response;
+        if (response.status !== 408 || request.isOnce) return response;
         idle.connection.close();
         discard(response.body);
       } catch (error) {
         if (request.signal.aborted) throw error;
         if (error instanceof Http1ProtocolError && !(error instanceof TruncatedResponseError))
           this.#suspendReuse(backend);
+        if (request.isOnce) throw error;
       }
     }
     return exchange(await Connection.open(request), request, release);
@@ -86,7 +95,11 @@ export class ConnectionPool {
       connection.close();
       if (piece !== null && !isIdleTimeout(piece)) this.#suspendReuse(backend);
     };
-    const idle = { connection, timer: setTimeout(() => drop(), Math.min(IDLE_MS, reusableMs(fields))) };
+    const idle = {
+      connection,
+      since: Date.now(),
+      timer: setTimeout(() => drop(), Math.min(IDLE_MS, reusableMs(fields))),
+    };
     backend.idle.push(idle);
     this.#idleCount++;
     connection.peek().then(drop, () => drop());
@@ -113,6 +126,11 @@ export class ConnectionPool {
     clearTimeout(idle.timer);
     return true;
   }
+}
+
+function bodyOf(call: Request, { streamedBytes }: PoolRequest) {
+  if (call.body === null) return null;
+  return streamedBytes === undefined ? call.arrayBuffer() : piecesFromEdge(call.body, streamedBytes);
 }
 
 function replyOf(reply: PoolReply, body: BodyInit | null): Response {

@@ -6,21 +6,17 @@ import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import type { UpgradeFailure, UpgradeTarget } from '../../processes/byte-echo.ts';
 import { exactHeaders, fieldsOf } from '../request/headers.ts';
 import { bodyBytesOf, type OriginRequest, type OriginResponse } from './origin-message.ts';
-import type { SocketRequest } from './socket-fetch.ts';
+import { addressOf } from './send-by-socket.ts';
 
 const { BYTE_ECHO: echo } = env as { readonly BYTE_ECHO?: Fetcher };
 
-export const canUpgradeNatively = echo !== undefined;
+export const hasRelay = echo !== undefined;
 
-/**
- * Null where there is no such Worker, as on Cloudflare: the caller then uses socket-websocket.ts. Rejects as
- * `socketFetch` does.
- */
-export async function upgradeNatively(
-  { request, target, fields, signal, openMs }: OriginRequest,
-  { host, ...address }: Pick<SocketRequest, 'isTls' | 'hostname' | 'port' | 'serverName' | 'host'>,
-): Promise<OriginResponse | null> {
-  if (echo === undefined) return null;
+/** Rejects as `socketFetch` does. */
+export async function sendByRelay(origin: OriginRequest): Promise<OriginResponse> {
+  if (echo === undefined) throw new TypeError('There is no WebSocket relay');
+  const { request, target, fields, signal, openMs } = origin;
+  const { host, ...address } = addressOf(origin);
   // The URL only supplies the Host header and the path. It would drop its scheme's default port.
   const url = `${host.endsWith(':80') ? 'https' : 'http'}://${host}${target}`;
   const to: UpgradeTarget = { ...address, url, openMs };

@@ -22,7 +22,7 @@ export interface OriginResponse {
   readonly webSocket: WebSocket | null;
 }
 
-/** A stream can be sent only once. */
+/** A stream is the client's own, and is read through streamed-body.ts. */
 export type OriginBody = ReadableStream<Uint8Array> | ArrayBuffer | null;
 
 export interface OriginRequest {

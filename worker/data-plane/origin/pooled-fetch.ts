@@ -1,22 +1,32 @@
-// Sends a request without a body to a backend over a keep-alive connection, by calling the connection pool
+// Sends a request to a backend over a keep-alive connection, by calling the connection pool
 // (connection-pool.ts). Only self-hosted workerd has one.
 import { env } from 'cloudflare:workers';
 import { Http1ProtocolError, TruncatedResponseError } from '../../../core/http/wire/response-head.ts';
 import { SocketNotOpened } from '../../../core/origins/transport.ts';
 import { MESSAGE_HEADER, type PoolFailure, type PoolReply, type PoolRequest } from './pool-messages.ts';
+import { frameForPool } from './pooled-body.ts';
 import type { SocketResponse } from './socket-fetch.ts';
+import { StreamedBody } from './streamed-body.ts';
 
 const { ROUNDEL_CONNECTIONS: pools } = env as { readonly ROUNDEL_CONNECTIONS?: { get(id: string): Fetcher } };
 
-/**
- * Null where there is no pool, as on Cloudflare: the caller then opens its own connection. Rejects as `socketFetch`
- * does. The request may be sent twice.
- */
-export async function pooledFetch(request: PoolRequest, signal: AbortSignal): Promise<SocketResponse | null> {
-  if (pools === undefined) return null;
-  const { headers, body } = await pools
-    .get('pool')
-    .fetch('http://pool/', { headers: { [MESSAGE_HEADER]: JSON.stringify(request) }, signal });
+export const hasPool = pools !== undefined;
+
+/** Rejects as `socketFetch` does. The request may be sent twice, unless it has `isOnce`. */
+export async function pooledFetch(
+  request: PoolRequest,
+  sent: StreamedBody | ArrayBuffer | null,
+  signal: AbortSignal,
+): Promise<SocketResponse> {
+  if (pools === undefined) throw new TypeError('There is no connection pool');
+  const isStreamed = sent instanceof StreamedBody;
+  const message: PoolRequest = isStreamed ? { ...request, streamedBytes: sent.lengthBytes } : request;
+  const { headers, body } = await pools.get('pool').fetch('http://pool/', {
+    method: sent === null ? 'GET' : 'POST',
+    headers: { [MESSAGE_HEADER]: JSON.stringify(message) },
+    body: isStreamed ? sent.asStream(frameForPool) : sent,
+    signal,
+  });
   const reply: PoolReply = JSON.parse(headers.get(MESSAGE_HEADER) ?? '');
   if ('failure' in reply) throw errorOf(reply.failure);
   return { ...reply.head, body: reply.hasBody ? body : null, switched: null };

@@ -1,17 +1,18 @@
 // Sends a request to a backend through a Worker binding, such as a service binding, instead of the network
 // (core/origins/binding.ts). Cloudflare's proxy is not in between, so every error is the backend's own. The bound
 // Worker's cache may still be in between.
-import { type Binding, boundOrigin, failureOfBinding } from '../../../core/origins/binding.ts';
+import { boundOrigin, failureOfBinding } from '../../../core/origins/binding.ts';
 import { boundCacheStatus, UNCACHED } from '../../../core/origins/platform-cache.ts';
-import type { Service } from '../../isolate/runtime-pool.ts';
+import { NotSent } from '../../../core/origins/transport.ts';
 import { exactHeaders } from '../request/headers.ts';
-import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
+import { type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
+import { fetchInput } from './streamed-body.ts';
 
-export async function sendByBinding(
-  { request, backend, host, target, fields, body, signal }: OriginRequest,
-  binding: Binding<Service>,
-): Promise<OriginResponse> {
-  if (binding.type === 'unusable') throw new Error(binding.problem);
+export async function sendByBinding(origin: OriginRequest): Promise<OriginResponse> {
+  const { request, backend, host, target, fields, signal } = origin;
+  const { binding } = backend;
+  if (binding === null) throw new TypeError(`Backend ${backend.id} has no binding`);
+  if (binding.type === 'unusable') throw new NotSent(binding.problem);
   const named = boundOrigin(backend.origin, host);
   // A client can send a Host that no URL may have, which must not count as a failure of the backend.
   const url = new URL((URL.canParse(named) ? named : backend.origin) + target);
@@ -21,9 +22,8 @@ export async function sendByBinding(
   const init = { headers, redirect: 'manual', encodeResponseBody: 'manual', cf: UNCACHED, signal } as const;
   let platform: Response;
   try {
-    platform = isBodyOfGet(request, body)
-      ? await binding.service.fetch(new Request(url, request), init)
-      : await binding.service.fetch(url, { ...init, method: request.method, body });
+    const [input, content] = fetchInput(url, origin);
+    platform = await binding.service.fetch(input, { ...init, ...content });
   } catch (error) {
     throw failureOfBinding(binding.name, error);
   }

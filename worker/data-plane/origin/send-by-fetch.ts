@@ -1,7 +1,6 @@
 // Sends a request to a backend with the runtime's fetch, with Cloudflare's own cache disabled. If Cloudflare responds
 // instead of the backend, the attempt fails.
 import { fieldValue } from '../../../core/http/fields.ts';
-import { reusableMs } from '../../../core/http/wire/keep-alive.ts';
 import { errorBytesToRead } from '../../../core/origins/error-code.ts';
 import {
   BYPASSED,
@@ -18,8 +17,9 @@ import {
 } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { exactHeaders } from '../request/headers.ts';
-import { isBodyOfGet, type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
+import { type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
 import { peekText } from './peek-text.ts';
+import { fetchInput } from './streamed-body.ts';
 
 /** `base`: scheme and authority of the URL; `cf`: settings for Cloudflare. */
 export async function sendByFetch(
@@ -28,8 +28,7 @@ export async function sendByFetch(
   cf: RequestInitCfProperties = UNCACHED,
 ): Promise<OriginResponse> {
   const { request, backend, target, fields, body, sentAt, signal } = origin;
-  const url = base + target;
-  const { method } = request;
+  const [input, content] = fetchInput(base + target, origin);
   const bypassesPlatformCache = mustBypassPlatformCache(backend.transportLimits, sentAt);
   const usual = {
     headers: exactHeaders(fields, request.headers, origin.lines),
@@ -38,17 +37,15 @@ export async function sendByFetch(
     encodeResponseBody: 'manual',
     cf: hasRangeOrCondition(fields) ? { ...cf, ...BYPASSED } : cf,
     signal,
+    ...content,
   } as const;
   const init = bypassesPlatformCache ? ({ ...usual, cache: 'no-store' } as const) : usual;
-  // The constructor refuses a GET with a body, except as a copy of the original request.
-  const platform = isBodyOfGet(request, body)
-    ? await fetch(new Request(url, request), init)
-    : await fetch(url, { ...init, method, body });
+  const platform = await fetch(input, init);
   const response = responseOf(platform);
-  backend.state.reusableMs = reusableMs(response.fields);
   if (
     !bypassesPlatformCache &&
     body === null &&
+    !origin.isOnce &&
     isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'))
   ) {
     // Cloudflare's cache had an older response, so the request has not reached the origin yet.

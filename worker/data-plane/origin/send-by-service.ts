@@ -1,37 +1,32 @@
-// Sends a request with its own Host header over the runtime's connections, which costs less CPU than a socket.
+// Sends a GET with its own Host header over the runtime's connections, which costs less CPU than a socket.
 // Self-hosted workerd has an `external` service for some backends (local/workerd/origin-services.ts): it connects to a
 // fixed address, and takes Host from the URL. It stands in only for a reused connection of the pool (connection-pool.ts).
-// Whatever fails there is sent again over a new socket, so that errors and retries are those of the socket.
 import { env } from 'cloudflare:workers';
-import { mayShareConnection } from '../../../core/http/wire/keep-alive.ts';
-import { isSentUnchanged, serviceNameOf } from '../../../core/origins/transport.ts';
+import { serviceNameOf } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { exactHeaders } from '../request/headers.ts';
 import { type OriginRequest, type OriginResponse, responseOf } from './origin-message.ts';
-import { sendBySocket } from './send-by-socket.ts';
 
 const services = env as unknown as Readonly<Record<string, Fetcher | undefined>>;
 
-/** Null if the backend has no service, or the service would not send the request unchanged. */
-export function sendByService(origin: OriginRequest): Promise<OriginResponse> | null {
-  const { request, backend, host, target, fields, body } = origin;
-  const service = host === undefined ? undefined : services[serviceNameOf(backend.origin)];
-  if (!service || !mayShareConnection(request.method, fields, body !== null)) return null;
+/** The runtime keeps an unused connection this long, whatever `Keep-Alive` says (`HttpClientSettings.idleTimeout` of KJ). */
+const KEEP_ALIVE_MS = 5_000;
+
+export function hasWarmService({ backend, host, sentAt }: OriginRequest): boolean {
+  // A backend that has been quiet needs a new connection, and only a socket shows whether that opens.
+  if (host === undefined || sentAt - backend.state.lastResponseAt >= KEEP_ALIVE_MS) return false;
   // A URL would lose the upper case and the default port of a host.
-  if (!isSentUnchanged(target) || URL.parse(`http://${host}`)?.host !== host) return null;
-  return send(service, origin);
+  return services[serviceNameOf(backend.origin)] !== undefined && URL.parse(`http://${host}`)?.host === host;
 }
 
-async function send(service: Fetcher, origin: OriginRequest): Promise<OriginResponse> {
-  const { request, host, target, fields, lines, signal } = origin;
+export async function sendByService(origin: OriginRequest): Promise<OriginResponse> {
+  const { request, backend, host, target, fields, lines, signal } = origin;
+  const service = services[serviceNameOf(backend.origin)];
+  if (service === undefined) throw new TypeError(`${backend.origin} has no service`);
   const headers = exactHeaders(fields, request.headers, lines);
-  try {
-    const init = { headers, redirect: 'manual', encodeResponseBody: 'manual', signal } as const;
-    const response = await service.fetch(`http://${host}${target}`, init);
-    if (response.status !== 408) return responseOf(response);
-    discard(response.body);
-  } catch (error) {
-    if (signal.aborted) throw error;
-  }
-  return sendBySocket(origin, false);
+  const init = { headers, redirect: 'manual', encodeResponseBody: 'manual', signal } as const;
+  const response = await service.fetch(`http://${host}${target}`, init);
+  if (response.status !== 408) return responseOf(response);
+  discard(response.body);
+  throw new Error('the backend has closed an idle connection');
 }

@@ -1,7 +1,8 @@
 // A small HTTP/1.1 client over a raw socket, for requests to backends for which the runtime's fetch will not do (see
-// send-to-origin.ts), such as those with a Host header that differs from the URL (`hostHeader`), or a path that fetch
+// plan-transports.ts), such as those with a Host header that differs from the URL (`hostHeader`), or a path that fetch
 // would encode again. It costs more CPU than fetch. core/ serializes the request and parses the response
 // (request-head.ts, response-reader.ts).
+import { concat } from '../../../core/concat.ts';
 import {
   chunkBytes,
   LAST_CHUNK,
@@ -13,10 +14,15 @@ import { type ResponsePart, ResponseReader } from '../../../core/http/wire/respo
 import { Connection, type ConnectOptions } from './connection.ts';
 import { completeUpgrade, type Handshake } from './socket-websocket.ts';
 
+export interface BodyPieces {
+  /** Null if unknown. */
+  readonly lengthBytes: number | null;
+  /** Null at the end. A piece is valid until the next read. Rejects if the rest will not come. */
+  read(): Promise<Uint8Array | null>;
+}
+
 export interface SocketRequest extends Omit<RequestHead, 'body' | 'keepsAlive'>, ConnectOptions {
-  readonly body: ReadableStream<Uint8Array> | null;
-  /** Length of the body; null if unknown. */
-  readonly bodyBytes: number | null;
+  readonly body: BodyPieces | ArrayBuffer | null;
   /** Set for a WebSocket. Its headers are in `fields`, too. */
   readonly handshake?: Handshake | null;
 }
@@ -54,7 +60,13 @@ export async function exchange(
   try {
     signal.throwIfAborted();
     // The response may come before the whole request is sent. Failures of sending show when the response is read.
-    send(request, release !== null, writer, close).catch(() => {});
+    let isSent = request.body === null;
+    send(request, release !== null, writer, close).then(
+      () => {
+        isSent = true;
+      },
+      () => {},
+    );
     const response = new ResponseReader(method, handshake !== null);
     const parts = partsOf(connection, response);
     const { value: first } = await parts.next();
@@ -66,7 +78,7 @@ export async function exchange(
     const end = (isComplete: boolean): void => {
       // From here on, the connection may serve another request.
       signal.removeEventListener('abort', close);
-      if (isComplete && release !== null && !signal.aborted)
+      if (isComplete && isSent && release !== null && !signal.aborted)
         release(connection, response.connectionState, first.head);
       else close();
     };
@@ -97,20 +109,22 @@ async function send(
   writer: WritableStreamDefaultWriter<Uint8Array>,
   onBroken: () => void,
 ): Promise<void> {
-  const { body, bodyBytes, handshake } = request;
-  const length = body === null ? null : (bodyBytes ?? 'chunked');
+  const { body, handshake } = request;
   const upgrade = handshake ? { upgrade: 'websocket' } : {};
-  await writer.write(requestHeadBytes({ ...request, ...upgrade, keepsAlive, body: length }));
-  if (body === null) return;
-  const isChunked = length === 'chunked';
-  const reader = body.getReader();
+  const headFor = (length: RequestHead['body']) =>
+    requestHeadBytes({ ...request, ...upgrade, keepsAlive, body: length });
+  if (body === null) return writer.write(headFor(null));
+  if (body instanceof ArrayBuffer)
+    return writer.write(concat([headFor(body.byteLength), new Uint8Array(body)]));
+  await writer.write(headFor(body.lengthBytes ?? 'chunked'));
+  const isChunked = body.lengthBytes === null;
   for (;;) {
-    const { done, value } = await reader.read().catch((error) => {
+    const piece = await body.read().catch((error) => {
       onBroken();
       throw error;
     });
-    if (done) break;
-    if (value.byteLength > 0) await writer.write(isChunked ? chunkBytes(value) : value);
+    if (piece === null) break;
+    if (piece.byteLength > 0) await writer.write(isChunked ? chunkBytes(piece) : piece);
   }
   if (isChunked) await writer.write(LAST_CHUNK);
 }

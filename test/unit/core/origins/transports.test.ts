@@ -5,14 +5,12 @@ import { errorBytesToRead } from '../../../../core/origins/error-code.ts';
 import { boundCacheStatus, isFromPlatformCache } from '../../../../core/origins/platform-cache.ts';
 import { platformFailure } from '../../../../core/origins/platform-failure.ts';
 import {
-  chooseTransport,
   hostnameOf,
   mayShareZone,
   mustBypassPlatformCache,
   needsSocketOnCloudflare,
   newTransportLimits,
   renamedOrigin,
-  transportWithoutSocket,
 } from '../../../../core/origins/transport.ts';
 
 const head = (status: number, fields: Record<string, string> = {}) => ({
@@ -170,28 +168,6 @@ it.each([
 
 describe('the transport to a backend', () => {
   const NOW = 1_000_000;
-  const plain = { origin: 'https://origin.example.com', host: undefined, target: '/a' };
-  const named = { ...plain, host: 'shop.example.com' };
-  const raw = { ...plain, target: "/a?q=O'Brien" };
-
-  it('is fetch, except for requests that fetch cannot express', () => {
-    const met = newTransportLimits();
-    expect([plain, named, raw].map((one) => chooseTransport(one, met, NOW))).toEqual([
-      'fetch',
-      'socket',
-      'socket',
-    ]);
-  });
-
-  it('avoids a refused transport for a minute', () => {
-    const noSocket = { ...newTransportLimits(), socketRefusedAt: NOW };
-    const ways = (nowMs: number) => [plain, named, raw].map((one) => chooseTransport(one, noSocket, nowMs));
-    expect(ways(NOW + 59_999)).toEqual(['fetch', 'renamed', 'fetch']);
-    expect(ways(NOW + 60_000)).toEqual(['fetch', 'socket', 'socket']);
-    const noAddress = { ...newTransportLimits(), addressRefusedAt: NOW };
-    expect(chooseTransport(plain, noAddress, NOW + 59_999)).toBe('socket');
-    expect(chooseTransport(plain, noAddress, NOW + 60_000)).toBe('fetch');
-  });
 
   it('bypasses a cache that responded unexpectedly, for a minute', () => {
     const met = { ...newTransportLimits(), cacheMetAt: NOW };
@@ -201,16 +177,6 @@ describe('the transport to a backend', () => {
       false,
     ]);
     expect(mustBypassPlatformCache(newTransportLimits(), NOW)).toBe(false);
-  });
-
-  it('without a socket keeps the Host only where both names may lie in one zone', () => {
-    expect(transportWithoutSocket(plain)).toBe('fetch');
-    expect(transportWithoutSocket(named)).toBe('renamed');
-    expect(transportWithoutSocket({ ...named, host: 'shop.example.net' })).toBeNull();
-    expect(transportWithoutSocket({ ...plain, origin: 'https://192.0.2.1:8443' })).toBeNull();
-    expect(transportWithoutSocket({ ...named, origin: 'https://[2001:db8::1]' })).toBeNull();
-    const refused = { ...newTransportLimits(), socketRefusedAt: NOW };
-    expect(chooseTransport({ ...named, host: 'shop.example.net' }, refused, NOW)).toBe('socket');
   });
 
   it.each([
