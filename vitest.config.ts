@@ -25,7 +25,7 @@ const experimental = { viteModuleRunner: false, nodeLoader: false };
 const ON_CLOUDFLARE = [
   'access-{isolation,rules*}',
   'attacks',
-  'data-plane-{attempts,cache*,forwarding}',
+  'data-plane-{attempts,cache*,failover,forwarding}',
   'site-rules',
   'sliced-streams',
 ];

@@ -17,7 +17,7 @@ import {
 import { type Found, LOOKUP_TIMEOUT_MS, type LookupStatus } from '../core/discovery/lookup-state.ts';
 import { backendsOfKeys, type Registration } from '../core/discovery/registrations.ts';
 import { defaultResolvers } from '../core/discovery/resolvers.ts';
-import type { SuspicionReply } from '../core/load-balancing/health/suspicion-throttle.ts';
+import type { SuspicionReply, Symptom } from '../core/load-balancing/health/suspicion-throttle.ts';
 import { heartbeatIntervalMs } from '../core/load-balancing/health/vantage-majority.ts';
 import { newTransportLimits, type TransportLimits } from '../core/origins/transport.ts';
 import { type Random, seededRandom } from '../core/random.ts';
@@ -75,6 +75,8 @@ const ALARM_MS_MAX = 300_000;
 const REQUESTS_PER_CHECK = 6;
 /** While probes run, no other alarm can start a lookup that has been brought forward. */
 const LOOKUP_POLL_MS = 1_000;
+/** Any client can cause a symptom, so it is checked less often than a failure. */
+const SYMPTOM_SPACING_MS = 1_000;
 const REPORT_RETRY_MS = 1_000;
 /**
  * How long to wait for the Directory's list of backends that recently served clients. Without it, no probe is skipped.
@@ -98,6 +100,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
   #probesMax = Number.POSITIVE_INFINITY;
   /** Limits this vantage's own probes for suspicions. */
   readonly #suspicions = new SuspicionGate();
+  readonly #symptoms = new SuspicionGate(SYMPTOM_SPACING_MS);
   /** Limits the suspicions that are checked from all vantages. */
   readonly #rounds = new SuspicionGate();
 
@@ -165,17 +168,18 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     return probeAll(definition, vantage, PROBES_AT_ONCE, this.env, this.#causeOf());
   }
 
-  async suspect(pool: string, backend: string, failure: string): Promise<SuspicionReply> {
+  async suspect(pool: string, backend: string, failure: string, symptom?: Symptom): Promise<SuspicionReply> {
     const others = this.#otherVantages();
-    if (others.length === 0) return this.verify(pool, backend, failure);
-    return this.#rounds.verify(backend, Date.now(), () =>
+    if (others.length === 0) return this.verify(pool, backend, failure, symptom);
+    return this.#rounds.verify(symptom === undefined ? backend : `${backend} symptom`, Date.now(), () =>
       awaitMajority([
-        this.verify(pool, backend, failure),
+        this.verify(pool, backend, failure, symptom),
         ...others.map((vantage) =>
           healthMonitor<HealthMonitorRpc>(this.env.HEALTH_MONITOR, pool, vantage).verify(
             pool,
             backend,
             failure,
+            symptom,
           ),
         ),
       ]),
@@ -188,12 +192,15 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     await this.#scheduleAlarm();
   }
 
-  async verify(pool: string, backend: string, failure: string): Promise<SuspicionReply> {
+  async verify(pool: string, backend: string, failure: string, symptom?: Symptom): Promise<SuspicionReply> {
     const known = this.#assignment?.pool === pool ? probedBackend(this.#state, backend) : undefined;
     if (known === undefined || known.nextProbeAt === null) return 'not-probed';
     if (known.health.state === 'unhealthy') return 'confirmed';
-    return this.#suspicions.verify(backend, Date.now(), async () => {
-      const outcome = await this.#probeOne(backend, failure.slice(0, FAILURE_CHARACTERS_MAX));
+    const gate = symptom === undefined ? this.#suspicions : this.#symptoms;
+    return gate.verify(backend, Date.now(), async () => {
+      const before = this.#state;
+      const outcome = await this.#probeOne(backend, failure.slice(0, FAILURE_CHARACTERS_MAX), symptom);
+      if (outcome === 'unchanged' && this.#state === before) return 'refuted';
       if (outcome === 'changed') await this.#report();
       else this.#store.writeState(this.#state);
       await this.#scheduleAlarm();
@@ -319,6 +326,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
   async #probeOne(
     id: string,
     suspicion?: string,
+    symptom?: Symptom,
   ): Promise<'changed' | 'unchanged' | 'cache' | 'limit' | 'secret'> {
     const definition = this.#assignment?.definition;
     const backend = definition?.backends.find((candidate) => candidate.id === id);
@@ -342,7 +350,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     const checkNow = this.#assignment?.definition?.health;
     if (checkNow === undefined) return 'unchanged';
     const before = this.#state;
-    const probed = { id, url: backend.url, startedAt, ...(suspicion === undefined ? {} : { suspicion }) };
+    const probed = { id, url: backend.url, startedAt, suspicion, symptom };
     this.#state = applyProbeResult(before, probed, result, checkNow, Date.now(), this.#random);
     if (result.unknownBecause !== undefined) return result.unknownBecause;
     const isUnreachable = !result.ok && result.status === null && !result.isTimeout;

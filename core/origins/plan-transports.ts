@@ -107,7 +107,7 @@ function planSelfHosted(facts: TransportFacts): TransportPlan {
   const because = whyNotFetch(facts);
   if (because === null) return BY_FETCH;
   if (!facts.hasPool || !mayShareConnection(facts, because)) return [by('socket', because)];
-  return because === 'own-host' && facts.hasWarmService && isSentUnchanged(facts.target)
+  return because === 'own-host' && facts.hasWarmService && !facts.isOnce && isSentUnchanged(facts.target)
     ? [by('service', because), by('socket', 'service-failed')]
     : [by('pool', because)];
 }

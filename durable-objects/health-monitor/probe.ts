@@ -6,6 +6,7 @@ import type { HealthCheck } from '../../core/config/schema/health-schema.ts';
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { SecretResolver } from '../../core/config/values/resolve-secret.ts';
 import { isRefusal } from '../../core/load-balancing/attempts/attempt-outcome.ts';
+import { timeoutError } from '../../core/load-balancing/health/health.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newTransportLimits, type TransportLimits } from '../../core/origins/transport.ts';
 import { labelOf } from '../../core/secret-reference.ts';
@@ -76,8 +77,7 @@ async function runCheck(
     const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
     return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {
-    if (aborter.signal.aborted)
-      return { status: null, error: `no response within ${limitMs} ms`, isTimeout: true };
+    if (aborter.signal.aborted) return { status: null, error: timeoutError(limitMs), isTimeout: true };
     const why = error instanceof Error ? error.message : String(error);
     if (error instanceof ServedByCache) return { status: null, error: why, unknownBecause: 'cache' };
     // "Too many subrequests" is a limit of the platform, not a failure of the backend.

@@ -1,8 +1,15 @@
 // What a health monitor remembers about a pool's backends between probes (health, next probe time, what it has yet to
 // report to the Directory), and the pure functions by which probe results and new pool definitions change it.
 import type { Pool } from '../../core/config/schema/schema.ts';
-import type { BackendHealth } from '../../core/load-balancing/health/health.ts';
-import { newBackendHealth, probeDelayMs, stepHealth } from '../../core/load-balancing/health/health.ts';
+import { MISSING_STATUSES } from '../../core/http/missing-statuses.ts';
+import type { BackendHealth, Cadence } from '../../core/load-balancing/health/health.ts';
+import {
+  fastIntervalOf,
+  newBackendHealth,
+  probeDelayMs,
+  stepHealth,
+} from '../../core/load-balancing/health/health.ts';
+import type { Symptom } from '../../core/load-balancing/health/suspicion-throttle.ts';
 import type { Random } from '../../core/random.ts';
 import type { HealthStatus } from '../interfaces/directory.ts';
 import type { BackendProbeState, ProbeResult } from '../interfaces/health-monitor.ts';
@@ -29,6 +36,8 @@ export interface ProbedBackend {
    * the next probe is made.
    */
   readonly spared?: number;
+  /** For `detectMissing`: the URL and path that it has once served, and whether its last probe got them too. */
+  readonly served?: { readonly what: string; readonly isCurrent: boolean };
   /** True if the Directory has not confirmed the last health status yet. */
   readonly unreported: boolean;
 }
@@ -94,7 +103,9 @@ export interface Probed {
    * The failure that an edge saw, if this probe is to confirm it. Then a single failed probe marks the backend
    * unhealthy.
    */
-  readonly suspicion?: string;
+  readonly suspicion?: string | undefined;
+  /** If set, the suspicion holds only if the probe fails in this way. */
+  readonly symptom?: Symptom | undefined;
 }
 
 /** Used for probes without a result, so that they are not repeated at the fast interval. */
@@ -102,6 +113,10 @@ const STEADY: BackendHealth = { state: 'healthy', since: 0, successes: 1, failur
 
 /** How long a backend is probed more often after a suspicion. */
 const SUSPICION_MS = 10_000;
+/** How long a pool without a healthy backend is probed more often. Probes are billed, and it may have been abandoned. */
+const OUTAGE_MS = 600_000;
+/** In such a pool, the delay between the probes that confirm a recovery, unless `fastIntervalMs` is set. */
+const CONFIRM_MS = 100;
 
 /**
  * Applies the result of one probe of `id` at `url`. Returns the same state if the backend has another URL by now or was
@@ -110,13 +125,18 @@ const SUSPICION_MS = 10_000;
 export function applyProbeResult(
   state: MonitorState,
   probed: Probed,
-  result: ProbeResult,
+  given: ProbeResult,
   health: NonNullable<Pool['health']>,
   nowMs: number,
   random: Random,
 ): MonitorState {
   const known = getOwn(state.backends, probed.id);
   if (known === undefined || known.url !== probed.url || known.nextProbeAt === null) return state;
+  const what = JSON.stringify([probed.url, health.path]);
+  const result = health.detectMissing ? failIfMissing(state, known, what, given) : given;
+  const { symptom } = probed;
+  // Clients cause symptoms all day, so a refuted one must cost neither a write nor further probes.
+  if (symptom !== undefined && (result.ok || result.unknownBecause !== undefined)) return state;
   if (result.unknownBecause !== undefined) {
     return withBackend(state, state.epoch, probed.id, {
       ...known,
@@ -125,12 +145,14 @@ export function applyProbeResult(
       nextProbeAt: Math.max(nowMs, probed.startedAt + probeDelayMs(STEADY, health, random)),
     });
   }
-  const { suspicion } = probed;
+  const isAsSuspected = symptom === undefined || symptom === (result.isTimeout ? 'timeout' : result.status);
+  const suspicion = isAsSuspected ? probed.suspicion : undefined;
   const { rise, fall } = health;
   const thresholds = { rise, fall: suspicion === undefined ? fall : 1 };
   const step = stepHealth(known.health, result, thresholds, nowMs);
   const suspectedUntil = suspicion === undefined ? known.suspectedUntil : nowMs + SUSPICION_MS;
   const isUrgent = suspectedUntil !== undefined && nowMs < suspectedUntil;
+  const isCurrent = result.ok && (result.status ?? 0) < 400;
   const after: ProbedBackend = {
     ...withoutSuspicion(known),
     health: step.health,
@@ -140,10 +162,13 @@ export function applyProbeResult(
     spared: 0,
     nextProbeAt: Math.max(nowMs, probed.startedAt + probeDelayMs(step.health, health, random, isUrgent)),
     ...(isUrgent ? { suspectedUntil } : {}),
+    ...(health.detectMissing &&
+      (isCurrent || known.served?.what === what) && { served: { what, isCurrent } }),
   };
-  if (step.healthStatus === undefined) return withBackend(state, state.epoch, probed.id, after);
+  if (step.healthStatus === undefined)
+    return hurryIfAllDown(withBackend(state, state.epoch, probed.id, after), probed.id, false, health, nowMs);
   const epoch = state.epoch + 1;
-  return withBackend(state, epoch, probed.id, {
+  const changed = withBackend(state, epoch, probed.id, {
     ...after,
     epoch,
     reason:
@@ -152,6 +177,54 @@ export function applyProbeResult(
         : `${result.error ?? 'no reason given'} (checked after a failed request)`,
     unreported: true,
   });
+  return hurryIfAllDown(changed, probed.id, true, health, nowMs);
+}
+
+/** If the path has left all backends, the application has changed, and none of them is at fault. */
+function failIfMissing(
+  state: MonitorState,
+  known: ProbedBackend,
+  what: string,
+  result: ProbeResult,
+): ProbeResult {
+  const { ok, status } = result;
+  if (!ok || !MISSING_STATUSES.includes(status ?? 0) || known.served?.what !== what) return result;
+  const serves = (other: ProbedBackend) =>
+    other !== known && other.nextProbeAt !== null && other.served?.isCurrent;
+  if (!Object.values(state.backends).some(serves)) return result;
+  return {
+    ...result,
+    ok: false,
+    error: `status ${status} for a path that it has served, as others still do`,
+  };
+}
+
+/**
+ * Visitors wait for the first backend of a pool to return. So when `id` was the last to fall, the others are probed at
+ * once, and then all at the fast interval.
+ */
+function hurryIfAllDown(
+  state: MonitorState,
+  id: string,
+  hasChanged: boolean,
+  cadence: Cadence,
+  nowMs: number,
+): MonitorState {
+  if (state.backends[id]?.health.state !== 'unhealthy') return state;
+  const probed = Object.entries(state.backends).filter(([, { nextProbeAt }]) => nextProbeAt !== null);
+  if (probed.some(([, { health }]) => health.state !== 'unhealthy')) return state;
+  const isRecent = probed.some(([, { health }]) => nowMs - health.since < OUTAGE_MS);
+  const delayMsOf = (other: string, { health }: ProbedBackend): number => {
+    if (other !== id) return hasChanged ? 0 : Infinity;
+    if (health.successes > 0) return cadence.fastIntervalMs ?? CONFIRM_MS;
+    return isRecent ? fastIntervalOf(cadence) : Infinity;
+  };
+  const backends = { ...state.backends };
+  for (const [other, backend] of probed) {
+    const nextProbeAt = nowMs + delayMsOf(other, backend);
+    if (nextProbeAt < (backend.nextProbeAt ?? 0)) backends[other] = { ...backend, nextProbeAt };
+  }
+  return { epoch: state.epoch, backends };
 }
 
 export function probedBackend(state: MonitorState, id: string): ProbedBackend | undefined {

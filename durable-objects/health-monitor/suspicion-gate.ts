@@ -11,6 +11,11 @@ const AT_ONCE_MAX = 6;
 export class SuspicionGate {
   readonly #running = new Map<string, Promise<SuspicionReply>>();
   readonly #startedAt = new Map<string, number>();
+  readonly #spacingMs: number;
+
+  constructor(spacingMs = SPACING_MS) {
+    this.#spacingMs = spacingMs;
+  }
 
   /**
    * Calls that arrive while the backend is being checked get the same result. Returns `pending` if it cannot be checked
@@ -24,9 +29,10 @@ export class SuspicionGate {
     const running = this.#running.get(backend);
     if (running) return running;
     if (this.#running.size >= AT_ONCE_MAX) return 'pending';
-    if (nowMs - (this.#startedAt.get(backend) ?? Number.NEGATIVE_INFINITY) < SPACING_MS) return 'pending';
+    if (nowMs - (this.#startedAt.get(backend) ?? Number.NEGATIVE_INFINITY) < this.#spacingMs)
+      return 'pending';
     // Older entries no longer matter.
-    for (const [id, at] of this.#startedAt) if (nowMs - at >= SPACING_MS) this.#startedAt.delete(id);
+    for (const [id, at] of this.#startedAt) if (nowMs - at >= this.#spacingMs) this.#startedAt.delete(id);
     this.#startedAt.set(backend, nowMs);
     const started = probe().finally(() => this.#running.delete(backend));
     this.#running.set(backend, started);

@@ -3,7 +3,7 @@
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { LookupStatus } from '../../core/discovery/lookup-state.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
-import type { SuspicionReply } from '../../core/load-balancing/health/suspicion-throttle.ts';
+import type { SuspicionReply, Symptom } from '../../core/load-balancing/health/suspicion-throttle.ts';
 
 export interface BackendProbeState {
   readonly state: HealthState;
@@ -54,13 +54,13 @@ export interface HealthMonitorRpc {
   lookupStatus(): Promise<LookupStatus>;
   /**
    * An edge saw the failure `sign` at a backend. This monitor has every vantage of the pool check the backend at
-   * once, and returns what the majority found.
+   * once, and returns what the majority found. With `symptom`, it was no failure unless the probe shows the same.
    */
-  suspect(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
+  suspect(pool: string, backend: string, sign: string, symptom?: Symptom): Promise<SuspicionReply>;
   /** An edge could not connect to a discovered backend. Earlier releases lack this call. */
   reportUnreachable(backend: string): Promise<void>;
   /** One vantage's part of `suspect`: a single probe, whose failure marks the backend unhealthy from this vantage. */
-  verify(pool: string, backend: string, sign: string): Promise<SuspicionReply>;
+  verify(pool: string, backend: string, sign: string, symptom?: Symptom): Promise<SuspicionReply>;
   /**
    * Probes every backend of `definition` once, including disabled ones. Stores nothing and changes no health status.
    */

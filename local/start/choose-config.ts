@@ -16,8 +16,8 @@ export function chooseFile({ origins, config }: StartOptions, folder: string): I
 
 /** The state directory must be locked. */
 export function configOfOrigins(origins: Origins, stateFolder: string): InitialConfig {
-  const configOf = (flags: Origins, id: string | number) =>
-    ({ type: 'origins', text: JSON.stringify(originsConfig(flags, `site-${id}`)) }) as const;
+  const configOf = (flags: Origins, id: string | number, detectMissing = false) =>
+    ({ type: 'origins', text: JSON.stringify(originsConfig(flags, `site-${id}`, detectMissing)) }) as const;
   const sorted = { ...origins, urls: origins.urls.toSorted() };
   // What release 0.3.0 made of the same command stays: replacing it would change the Host, empty the cache and undo
   // changes made through the API.
@@ -31,7 +31,8 @@ export function configOfOrigins(origins: Origins, stateFolder: string): InitialC
   const file = join(stateFolder, 'origin-routes');
   const known = existsSync(file) ? readFileSync(file, 'utf8').split('\n') : [''];
   const digest = documentDigest(configOf(sorted, '').text);
-  if (known.includes(digest)) return configOf(origins, known.indexOf(digest));
-  appendFileSync(file, `\n${digest}`);
-  return configOf(origins, known.length);
+  if (!known.includes(digest)) appendFileSync(file, `\n${digest}`);
+  const id = known.includes(digest) ? known.indexOf(digest) : known.length;
+  // What release 0.4.0 made of the command stays too, without `detectMissing`.
+  return configOf(origins, id, !isMarked(configOf(origins, id), stateFolder));
 }

@@ -44,6 +44,7 @@ export function originsOf({ origin, hostHeader, passHost, ttl }: OriginFlags): O
 export function originsConfig(
   { urls, hostHeader, passHost, ttlSeconds }: Origins,
   routeId: string,
+  detectMissing = true,
 ): ConfigDocument {
   // An application compares Host with Origin, and builds links from it. A name, even one under .localhost, may select
   // a virtual host, which would not know the visitor's.
@@ -73,7 +74,12 @@ export function originsConfig(
         ...(isPassing && { passHost: true }),
         strategy: { type: 'round-robin' },
         // No path exists everywhere, and a redirect, 401 or 404 shows just as well that the server is up.
-        health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] } },
+        health: {
+          path: '/',
+          timeoutMs: 5_000,
+          expect: { status: ['200-499'] },
+          ...(detectMissing && { detectMissing }),
+        },
       },
     },
     routes: [

@@ -59,7 +59,7 @@ const FILM_BYTES = 8 * SLICE_BYTES;
 /** Sends all slices but the last. */
 function sendFilm(range: string | undefined, response: ServerResponse): void {
   const [first, last] = [Number(range?.match(/\d+/)), FILM_BYTES - SLICE_BYTES - 1];
-  if (first > last) return void response.destroy();
+  if (range === undefined || first > last) return void response.destroy();
   const headers = { etag: '"a"', 'cache-control': 'max-age=600', 'content-length': last - first + 1 };
   response.writeHead(206, { ...headers, 'content-range': `bytes ${first}-${last}/${FILM_BYTES}` });
   response.end(Buffer.alloc(last - first + 1));

@@ -113,13 +113,13 @@ function origin(name: Name): RunningOrigin {
   return found;
 }
 
-/** How many requests each origin got, without probes. */
+/** How many requests each origin got, without probes and retests. */
 const requestCounts = () =>
   NAMES.map(
     (name) =>
       origin(name)
         .ledger.entries()
-        .filter(({ target }) => target !== '/health').length,
+        .filter(({ fields }) => !/roundel-(health|retest)/.test(String(fields))).length,
   );
 
 async function explain(host: string, headers: Record<string, string> = {}): Promise<Explained> {
@@ -340,8 +340,8 @@ describe('a mirror pool', () => {
 describe('affinity', () => {
   type Pinning = 'sticky' | 'temporary' | 'lone';
 
-  async function sendWithCookie(pool: Pinning, cookie = '', { path = '/', edge = 0 } = {}) {
-    const headers = cookie === '' ? {} : { Cookie: cookie };
+  async function sendWithCookie(pool: Pinning, cookie = '', { path = '/', edge = 0, agent = 'one' } = {}) {
+    const headers = { 'User-Agent': agent, ...(cookie !== '' && { Cookie: cookie }) };
     const response = await send(`${pool}.test`, { path, headers }, edge);
     const given = response.headers['set-cookie']?.find((line) => line.startsWith('sid='));
     return {
@@ -424,9 +424,9 @@ describe('affinity', () => {
     const { backend, cookie } = await sendWithCookie(pool);
     const origin = product.origins[NAMES.indexOf(backend as Name)];
     origin?.script({ on: '/broken', answer: '503' });
-    // Five gateway errors in a row eject a backend.
+    // Five gateway errors in a row eject a backend, unless they are one client's.
     for (let i = 0; i < 5; i++)
-      expect((await sendWithCookie(pool, cookie, { path: '/broken' })).status).toBe(503);
+      expect((await sendWithCookie(pool, cookie, { path: '/broken', agent: `v${i}` })).status).toBe(503);
     const away = await sendWithCookie(pool, cookie, { path: '/away' });
     expect([away.status, away.backend === backend, away.cookie !== '']).toEqual([200, false, isRepinned]);
   });

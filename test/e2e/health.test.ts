@@ -349,7 +349,10 @@ describe(
       const dying = await startOrigin({ name: 'dying' });
       const [b, c] = product.origins.map(({ name, url }) => ({ id: name, url }));
       if (!b || !c) throw new Error('The test needs origins');
-      await serve({ backends: [{ id: 'dying', url: dying.url }, b, c] });
+      await serve({
+        backends: [{ id: 'dying', url: dying.url }, b, c],
+        outlier: { baseEjectionMs: 3_600_000, maxEjectionMs: 3_600_000 },
+      });
       expect(new Set(await times(6))).toEqual(new Set([200]));
       await dying.stop();
       // Like a browser that requests a page with all its parts: a third goes to the dead backend before the edge notices.

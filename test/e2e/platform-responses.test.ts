@@ -27,7 +27,8 @@ function configFor([a, b]: readonly RunningOrigin[]): ConfigDocument {
   return {
     pools: {
       one: { backends: [one], retry: once },
-      two: both,
+      // The retests of a skipped backend would reach the origins during later tests.
+      two: { ...both, outlier: { maxEjectedRatio: 0 } },
       own: both,
       fresh: { backends: [one], retry: once },
       cached: { backends: [one], retry: once },

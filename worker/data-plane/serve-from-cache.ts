@@ -3,6 +3,7 @@
 import { isSliced } from '../../core/cache/storing/slices.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
+import { retestFallenPools } from './attempts/retest.ts';
 import { cacheDecisionOf } from './cache/cache-result.ts';
 import { refreshInBackground } from './cache/fill/refresh.ts';
 import { lookUpInCache } from './cache/lookup/tiered-lookup.ts';
@@ -21,6 +22,8 @@ export function serveFromCache(
   slicing = slicingOf(ctx, onMiss),
 ): HandlerResult | Promise<HandlerResult> {
   const { edge, method, state } = ctx;
+  // Even a hit may be the page of a fallback pool.
+  retestFallenPools(ctx);
   const lookup = lookUpInCache(ctx);
   return thenSync(lookup, (cached) => {
     state.record?.recordCacheDecision(cacheLocationOf(ctx), cacheDecisionOf(method, cached));

@@ -1,5 +1,7 @@
 // Tells backend selection what keeps requests from a backend: its status from active health checks, an ejection by this
 // isolate's outlier detection, the concurrency limit and the circuit breaker.
+import { holdOf, initialHealthOf } from '../../core/discovery/discovered-backends.ts';
+import { isInRotation } from '../../core/in-rotation.ts';
 import type { LimitSkipReason } from '../../core/load-balancing/selection/skip-reasons.ts';
 import type { HealthStatus, HealthStatuses } from '../../durable-objects/interfaces/directory.ts';
 import { inFlightAt } from './backend-state.ts';
@@ -50,3 +52,59 @@ export function limitOf({ config, state }: RuntimeBackend, nowMs: number): Limit
   if (config.maxInFlight > 0 && inFlightAt(state, nowMs) >= config.maxInFlight) return 'at-capacity';
   return state.circuit === null || state.circuit.allowsRequest(nowMs) ? null : 'circuit-open';
 }
+
+export function isUnhealthy(
+  snapshot: EdgeSnapshot,
+  { name, config }: RuntimePool,
+  backend: RuntimeBackend,
+): boolean {
+  if (!config.health) return false;
+  const state = healthStatusOf(snapshot, name, backend.id)?.state;
+  return (state ?? initialHealthOf(backend.config, config.health)) === 'unhealthy';
+}
+
+/** True if the backend gets new requests, as far as its limits allow. */
+export function isInUse(
+  snapshot: EdgeSnapshot,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  nowMs: number,
+): boolean {
+  return (
+    isInRotation(backend.config) &&
+    backend.binding?.type !== 'unusable' &&
+    !isUnhealthy(snapshot, pool, backend) &&
+    !isPassedOver(snapshot, pool, backend.id, nowMs)
+  );
+}
+
+/**
+ * Since when the backend has been down, by this isolate's connections or by its health status; epoch ms. Returns `nowMs`
+ * if it is up, and −Infinity if it is out for a reason that no restart ends.
+ */
+export function downSince(
+  snapshot: EdgeSnapshot,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  nowMs: number,
+): number {
+  const { id, config, state } = backend;
+  if (!isInRotation(config) || limitOf(backend, nowMs) === 'circuit-open') return Number.NEGATIVE_INFINITY;
+  const status = healthStatusOf(snapshot, pool.name, id);
+  const refusingSince = state.downtime.since(nowMs);
+  if (status?.state === 'unhealthy')
+    // In panic mode, a backend may serve for long while it fails its health check.
+    return Math.min(Math.max(status.since, state.lastResponseAt), refusingSince ?? nowMs);
+  const isUp = isInUse(snapshot, pool, backend, nowMs) && holdOf(config)?.reason !== 'omitted';
+  return refusingSince ?? (isUp ? nowMs : Number.NEGATIVE_INFINITY);
+}
+
+/** A request that has had no response for this long is slow. */
+export const SLOW_MS = 1_000;
+
+/** True if a slow request is waiting for the backend. */
+export const isSlow = ({ state }: RuntimeBackend, nowMs: number): boolean => nowMs - state.slowAt < SLOW_MS;
+
+/** True if, besides, it has responded to no other request lately. */
+export const isSilent = (backend: RuntimeBackend, nowMs: number): boolean =>
+  isSlow(backend, nowMs) && nowMs - backend.state.lastResponseAt >= SLOW_MS;

@@ -1,7 +1,9 @@
 // This isolate's in-memory state for one backend: requests in flight, latency, circuit breaker and connect probes. It
 // is not shared with other isolates, and survives configuration changes as long as the backend keeps its id.
 
+import type { Fields } from '../../core/http/fields.ts';
 import type { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { Downtime } from '../../core/load-balancing/attempts/downtime.ts';
 import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { LoadMeter } from '../../core/load-balancing/attempts/load-meter.ts';
 import type { Diagnosis } from '../../core/origins/failure-cause.ts';
@@ -15,6 +17,15 @@ export interface ProbeRecord extends Diagnosis {
   readonly runtimeError: string | null;
 }
 
+/** A GET that stands for a failed request in a retest (attempts/retest.ts). */
+export interface FailedSample {
+  readonly host: string | undefined;
+  readonly target: string;
+  readonly fields: Fields;
+  /** The request itself was a GET or HEAD. */
+  readonly isRead: boolean;
+}
+
 export interface BackendState {
   /** Requests of this isolate that wait for this backend or read from it, besides those in `expiringPermits`. */
   inFlight: number;
@@ -25,6 +36,13 @@ export interface BackendState {
   circuit: CircuitBreaker | null;
   /** When the backend last responded to a request; epoch ms. */
   lastResponseAt: number;
+  /** The status of that response, and how many in a row have had it. */
+  lastStatus: number;
+  sameStatuses: number;
+  /** When a request was last seen waiting for it for over a second; epoch ms. */
+  slowAt: number;
+  downtime: Downtime;
+  failedSamples: FailedSample[];
   /** When the last connect probe started (epoch ms), and the last probe's result. */
   probeStartedAt: number;
   lastProbe: ProbeRecord | null;
@@ -38,6 +56,11 @@ export function newBackendState(): BackendState {
     meter: new LoadMeter(),
     circuit: null,
     lastResponseAt: 0,
+    lastStatus: 0,
+    sameStatuses: 0,
+    slowAt: 0,
+    downtime: new Downtime(),
+    failedSamples: [],
     probeStartedAt: 0,
     lastProbe: null,
     events: new EventThrottle(),

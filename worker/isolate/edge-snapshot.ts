@@ -3,6 +3,7 @@
 // polling.
 
 import type { Config } from '../../core/config/schema/schema.ts';
+import { jsonEquals } from '../../core/config/values/json.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import { type DiscoveredByPool, withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
 import type {
@@ -89,4 +90,28 @@ function mergeLists(
   return Object.fromEntries(
     Object.entries(all).filter(([name]) => Object.hasOwn(pools, name) && pools[name]?.discovery),
   );
+}
+
+/** For a request that has waited. It keeps the version by which it was routed, and whose access rules it has passed. */
+export function withLatestHealth(own: EdgeSnapshot, latest: EdgeSnapshot | null): EdgeSnapshot {
+  return latest === null || latest.health === own.health
+    ? own
+    : { ...own, health: latest.health, enabledAt: latest.enabledAt };
+}
+
+/** By the latest configuration, and then by a request's own. Many requests wait at once, and comparing is O(routes). */
+const adopted = new WeakMap<Config, WeakMap<Config, Config>>();
+
+/**
+ * Like `withLatestHealth`, with the latest pools too, so that the request finds a backend that has replaced its own.
+ * Not if the routes have changed, because a new backend may then need other access rules.
+ */
+export function withLatestBackends(own: EdgeSnapshot, latest: EdgeSnapshot | null): EdgeSnapshot {
+  if (latest === null || latest.config.pools === own.config.pools) return withLatestHealth(own, latest);
+  const known = adopted.get(latest.config) ?? new WeakMap<Config, Config>();
+  const { routes, pools } = latest.config;
+  const config =
+    known.get(own.config) ?? (jsonEquals(routes, own.config.routes) ? { ...own.config, pools } : own.config);
+  adopted.set(latest.config, known.set(own.config, config));
+  return { ...withLatestHealth(own, latest), config };
 }

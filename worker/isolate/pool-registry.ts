@@ -3,6 +3,7 @@
 // name and id (backend-state.ts, pool-state.ts).
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-breaker.ts';
+import { Downtime } from '../../core/load-balancing/attempts/downtime.ts';
 import { keepTablesOfTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyAfterRefusal } from '../../core/load-balancing/selection/refusal-strategy.ts';
 import { createBalancer } from '../../core/load-balancing/strategies/create-balancer.ts';
@@ -91,12 +92,16 @@ export class PoolRegistry {
   }
 
   #build(name: string, config: Pool): RuntimePool {
-    const { env = {} } = this.#deps;
+    const { env = {}, random, now } = this.#deps;
+    const poolState = this.#poolStates.get(name) ?? newPoolState(config, random);
+    this.#poolStates.set(name, poolState);
+    const same = redefinePoolState(poolState, config, now());
     const choosers = this.#choosersOf(name, config);
     const usesLoad = choosers.balancer.usesLoad === true || config.strategy.boundedLoad > 0;
     const backends = config.backends.map((backend): RuntimeBackend => {
       const { origin, basePath } = splitOrigin(backend.url);
       const state = this.#stateOfBackend(name, backend.id);
+      if (!same.has(backend.id)) Object.assign(state, { downtime: new Downtime(), failedSamples: [] });
       redefineCircuit(state, config);
       const isLoadUsed = usesLoad || backend.maxInFlight > 0;
       const binding = backend.binding === undefined ? null : bindingOf<Service>(env, backend.binding);
@@ -125,7 +130,7 @@ export class PoolRegistry {
         latencyMs: (backend) => backends[backend]?.state.meter.latencyMs(nowMs) ?? null,
         failureLoad: (backend) => backends[backend]?.state.meter.failureLoad(nowMs) ?? 0,
       }),
-      state: this.#stateOfPool(name, config),
+      state: poolState,
     };
   }
 
@@ -156,14 +161,6 @@ export class PoolRegistry {
     const key = `${pool}/${backend}`;
     const state = this.#backendStates.get(key) ?? newBackendState();
     this.#backendStates.set(key, state);
-    return state;
-  }
-
-  #stateOfPool(name: string, config: Pool): PoolState {
-    const { random, now } = this.#deps;
-    const state = this.#poolStates.get(name) ?? newPoolState(config, random);
-    this.#poolStates.set(name, state);
-    redefinePoolState(state, config, now());
     return state;
   }
 }

@@ -1,8 +1,9 @@
 // This isolate's in-memory state for one backend pool: outlier detection, slow start, retry budget, wait queue and
 // more. It is not shared with other isolates, and survives configuration changes as long as the pool keeps its name.
 
-import type { Pool } from '../../core/config/schema/schema.ts';
+import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
+import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
 import { RefusalShares } from '../../core/load-balancing/attempts/refusal-shares.ts';
 import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts';
@@ -20,10 +21,18 @@ export interface MirrorCopy {
   readonly endsAt: number;
 }
 
+/** Symptoms are common, so their reports are mostly at this pause, which must be short enough for the one that is real. */
+const SYMPTOM_PAUSE_MS_MAX = 8_000;
+
 export interface PoolState {
+  /** As they were last defined. */
+  backends: Pool['backends'];
   readonly outliers: OutlierDetector;
   readonly reachability: Reachability;
+  /** When the loop that repeats retests has last run; epoch ms. */
+  retestLoopAt: number;
   readonly suspicions: SuspicionThrottle;
+  readonly symptoms: SuspicionThrottle;
   readonly slowStart: SlowStart;
   readonly retryBudget: RetryBudget;
   readonly hedgeDelay: HedgeDelay;
@@ -31,6 +40,8 @@ export interface PoolState {
   readonly refusalShares: RefusalShares;
   /** The queue of requests that wait for a permit. */
   readonly waiting: WaitQueue;
+  /** The requests that wait for a backend to return. */
+  readonly awaiting: ExpiringPermits;
   readonly events: EventThrottle;
   /** Mirrored requests in flight to this pool. */
   readonly mirrors: Set<MirrorCopy>;
@@ -39,32 +50,55 @@ export interface PoolState {
 export function newPoolState({ outlier, retryBudget }: Pool, random: Random): PoolState {
   const outliers = new OutlierDetector(outlier, random);
   return {
+    backends: [],
     outliers,
     reachability: new Reachability(outliers),
+    retestLoopAt: Number.NEGATIVE_INFINITY,
     suspicions: new SuspicionThrottle(),
+    symptoms: new SuspicionThrottle(SYMPTOM_PAUSE_MS_MAX),
     slowStart: new SlowStart(),
     retryBudget: new RetryBudget(retryBudget),
     hedgeDelay: new HedgeDelay(),
     refusalShares: new RefusalShares(),
     waiting: new WaitQueue(),
+    awaiting: new ExpiringPermits(),
     events: new EventThrottle(),
     mirrors: new Set(),
   };
 }
 
-/** Applies a new version of the pool's configuration. Backends that keep their id keep their state. */
+/**
+ * Applies a new version of the pool's configuration. Backends that keep their id keep their state, but the failures of
+ * one that has a new address or has been enabled are forgotten. Returns the ids of those whose failures still count.
+ */
 export function redefinePoolState(
-  { outliers, reachability, suspicions, slowStart, retryBudget, hedgeDelay, refusalShares }: PoolState,
-  { outlier, backends, slowStart: slowStartParameters, retryBudget: budget, fallbackPool }: Pool,
+  state: PoolState,
+  { outlier, backends, slowStart: slowStartParameters, retryBudget: budget, fallbackPool, health }: Pool,
   nowMs: number,
-): void {
+): ReadonlySet<string> {
+  const { outliers, reachability, suspicions, symptoms, slowStart, retryBudget, hedgeDelay, refusalShares } =
+    state;
+  const before = new Map(state.backends.map((backend) => [backend.id, backend]));
+  state.backends = backends;
   const all = backends.map(({ id }) => id);
   const eligible = backends.filter(isInRotation).map(({ id }) => id);
-  outliers.reconfigure(outlier, all, eligible, fallbackPool !== undefined);
-  reachability.keepOnly(all);
+  const same = backends
+    .filter((backend) => isSameServer(before.get(backend.id), backend))
+    .map(({ id }) => id);
+  outliers.reconfigure(outlier, same, eligible, {
+    hasFallback: fallbackPool !== undefined,
+    hasProbes: health !== undefined,
+  });
+  for (const known of [reachability, suspicions, symptoms]) known.keepOnly(same);
   slowStart.reconfigure(slowStartParameters, all, eligible, nowMs);
-  suspicions.keepOnly(all);
   retryBudget.reconfigure(budget);
   hedgeDelay.keepOnly(all);
   refusalShares.keepOnly(all);
+  return new Set(same);
+}
+
+function isSameServer(before: Backend | undefined, { url, binding, state }: Backend): boolean {
+  return (
+    before?.url === url && before.binding === binding && (state !== 'active' || before.state === 'active')
+  );
 }

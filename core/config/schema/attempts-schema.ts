@@ -52,7 +52,14 @@ export const retrySchema = z
   .strictObject({
     attemptsMax: integer(1, 10)
       .default(2)
-      .describe('Maximum attempts per request, including the first one and hedges. 1 = no retries.'),
+      .describe(
+        'Maximum attempts per request, including the first one and hedges, but not those that reach no backend. 1 = no retries.',
+      ),
+    waitMs: integer(0, TIMEOUT_MS_MAX)
+      .default(5_000)
+      .describe(
+        'How long a request that can reach no backend [waits for one to return](reference/load-balancing.md#unreachable-backends), in milliseconds. 0 = it fails at once. Long backoffs raise the default to their sum.',
+      ),
     on: z
       .array(z.enum(RETRY_ON))
       .max(RETRY_ON.length)
@@ -100,6 +107,13 @@ export const retryBudgetSchema = z
     min: integer(0, 1_000_000)
       .default(3)
       .describe('Retries and hedges allowed in every window, regardless of `ratio`.'),
+    exemptStatuses: z
+      .array(integer(400, 599))
+      .max(32)
+      .optional()
+      .describe(
+        'Those of `retry.statuses` that are no sign of overload, and are retried outside the budget. Default: 403, 404 and 410, or none if `ratio` or `min` is set.',
+      ),
     windowMs: integer(100, 3_600_000)
       .default(10_000)
       .describe('Length of the sliding window in milliseconds.'),

@@ -81,12 +81,18 @@ export const healthSchema = z.strictObject({
     .describe('Unhealthy threshold: consecutive failed checks that mark a backend unhealthy.'),
   expect: expectation.prefault({}),
   followRedirects: followRedirects.default(false),
+  detectMissing: z
+    .boolean()
+    .optional()
+    .describe(
+      'Status 403, 404 or 410 fails the check despite `expect` if the backend has served the path before, and another still does. Default: false.',
+    ),
   monitors: z.array(monitorSchema).max(8).default([]).describe('Additional checks, which must all pass too.'),
   fastIntervalMs: integer(50, 3_600_000)
     .optional()
     .describe(
-      "Interval in milliseconds while a backend's health may be changing, or after a " +
-        'failed request. Default: 1,000, or `intervalMs` if that is shorter.',
+      "Interval in milliseconds while a backend's health may be changing, after a " +
+        'failed request, and for ten minutes without a healthy backend. Default: 1,000, or `intervalMs` if that is shorter.',
     ),
   vantages: z
     .array(z.enum(REGIONS))

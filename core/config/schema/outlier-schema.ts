@@ -41,10 +41,11 @@ export const outlierSchema = z.strictObject({
     .default(MAX_EJECTION_MS_DEFAULT)
     .describe('Maximum ejection time in milliseconds.'),
   maxEjectedRatio: decimal(0, 1)
-    .default(0.1)
+    .optional()
     .describe(
       'Maximum fraction of the pool that may be ejected at the same time. One backend always ' +
-        'may, unless it is the last; with a `fallbackPool`, all may. 0 = no ejections.',
+        'may, unless it is the last; with a `fallbackPool`, all may. 0 = no ejections. Default: 0.1, and ' +
+        'any further backend that fails while others serve.',
     ),
 });
 

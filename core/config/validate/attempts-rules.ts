@@ -2,6 +2,7 @@
 // request", and adjusts defaults that conflict with the values given. The checks read the raw document, as
 // cross-field.ts does.
 
+import { MISSING_STATUSES } from '../../http/missing-statuses.ts';
 import { BACKOFF_DEFAULT, TIMEOUT_MS_MAX, TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
 import type { Pool } from '../schema/schema.ts';
 import { getOwn } from '../values/json.ts';
@@ -36,8 +37,15 @@ export function fillAttemptDefaults(pool: Pool, given: unknown): Pool {
   return {
     ...pool,
     timeouts: adjustTimeouts(pool, getOwn(given, 'timeouts')),
-    retry: adjustBackoff(pool.retry, getOwn(given, 'retry')),
+    retry: adjustWait(adjustBackoff(pool.retry, getOwn(given, 'retry')), getOwn(given, 'retry')),
+    retryBudget: withExemptions(pool.retryBudget, getOwn(given, 'retryBudget')),
   };
+}
+
+/** A budget that the user has sized limits every retry. */
+function withExemptions(budget: Pool['retryBudget'], given: unknown): Pool['retryBudget'] {
+  const isSized = (getOwn(given, 'ratio') ?? getOwn(given, 'min')) !== undefined;
+  return isSized ? budget : { exemptStatuses: MISSING_STATUSES, ...budget };
 }
 
 /** A raised timeout also raises the default timeouts that would otherwise expire first. */
@@ -58,6 +66,15 @@ function adjustTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeou
     firstByteMs: fitting('firstByteMs'),
     idleMs: fitting('idleMs'),
   };
+}
+
+/** Many attempts with a long backoff are meant to bridge a restart, so the wait that does so must be no shorter. */
+function adjustWait(retry: Pool['retry'], given: unknown): Pool['retry'] {
+  if (getOwn(given, 'waitMs') !== undefined) return retry;
+  let backoffsMs = 0;
+  for (let n = 1; n < retry.attemptsMax; n++)
+    backoffsMs += Math.min(retry.backoffMaxMs, retry.backoffMs * 2 ** (n - 1));
+  return { ...retry, waitMs: Math.max(retry.waitMs, backoffsMs) };
 }
 
 function adjustBackoff(retry: Pool['retry'], given: unknown): Pool['retry'] {

@@ -7,7 +7,7 @@ import { outcomeOfStatus } from './attempt-outcome.ts';
 import type { NotRepeatable } from './repeatable.ts';
 
 export interface RetryPolicy extends BackoffParameters {
-  /** Most attempts for one client request. */
+  /** Most attempts for one client request that a backend may work on. */
   readonly attemptsMax: number;
   readonly on: readonly Exclude<RetryReason, 'status'>[];
   readonly statuses: readonly number[];
@@ -60,13 +60,13 @@ export interface RefusalFacts {
 
 export interface RetryFacts extends RefusalFacts {
   readonly policy: RetryPolicy;
-  /** Attempts so far, without refusals. */
+  /** Attempts so far, without those that were refused or have reached no backend. */
   readonly sent: number;
   readonly notRepeatable: NotRepeatable | null;
   /** No backend has received any part of the request, and its body is still here. */
   readonly isUnsent: boolean;
-  /** The backend takes no requests, so a retry adds no load. */
-  readonly isBackendOut: boolean;
+  /** The backend takes no requests, or its status is no sign of overload. */
+  readonly isOutsideBudget: boolean;
   /** Retries that the pool's budget allows now. */
   readonly budgetLeft: number;
 }
@@ -89,6 +89,11 @@ export function isFinalStatus({ statuses }: RetryPolicy, status: number): boolea
   return status < 500 && (statuses.length === 0 || !statuses.includes(status));
 }
 
+/** False if the policy has a request fail with its backend. */
+export function failsOver({ attemptsMax, on }: RetryPolicy): boolean {
+  return attemptsMax > 1 && on.includes('connect-failure');
+}
+
 export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Random): RetryDecision {
   if (result.type === 'refused') return afterRefusal(facts, random);
   const { policy, sent, notRepeatable, hasFallback, refused } = facts;
@@ -98,10 +103,11 @@ export function decideRetry(facts: RetryFacts, result: AttemptResult, random: Ra
   if (notRepeatable !== null && !facts.isUnsent) return noRetry(notRepeatable);
   const retryAfterMs = result.type === 'responded' ? (result.retryAfterMs ?? 0) : 0;
   if (retryAfterMs > policy.retryAfterMaxMs) return noRetry('retry-after-too-long');
-  const waitMs = Math.max(backoff(sent, policy, random), retryAfterMs);
+  // A backoff relieves backends, and an unsent request has not burdened any.
+  const waitMs = facts.isUnsent ? 0 : Math.max(backoff(Math.max(sent, 1), policy, random), retryAfterMs);
   if (waitMs >= facts.leftMs) return noRetry('deadline');
   // A first attempt in another pool adds no load to this one.
-  const usesBudget = !hasFallback && !facts.isBackendOut;
+  const usesBudget = !hasFallback && !facts.isOutsideBudget;
   if (usesBudget && facts.budgetLeft < 1) return noRetry('budget');
   return { type: 'retry', because, waitMs, to: hasFallback ? 'fallback' : 'untried', usesBudget, refused };
 }

@@ -7,7 +7,7 @@ export interface Attempts {
 }
 
 const FAILURES_MIN = 5;
-const ERROR_RATIO_MIN = 0.1;
+export const ERROR_RATIO_MIN = 0.1;
 const ODDS_RATIO_MIN = 4;
 
 /**

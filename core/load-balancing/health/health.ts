@@ -42,6 +42,13 @@ export interface HealthStep {
   readonly healthStatus?: HealthStatus;
 }
 
+const TIMED_OUT = 'no response within';
+
+export const timeoutError = (limitMs: number): string => `${TIMED_OUT} ${limitMs} ms`;
+
+/** The stored health status has no other trace of how its probe has failed. */
+export const isTimeoutReason = (reason: string): boolean => reason.includes(TIMED_OUT);
+
 /** A backend without any probe yet. */
 export function newBackendHealth(nowMs: number): BackendHealth {
   return { state: 'unknown', since: nowMs, successes: 0, failures: 0 };
@@ -100,6 +107,9 @@ export interface Cadence {
 
 const FAST_INTERVAL_MS_DEFAULT = 1_000;
 
+export const fastIntervalOf = ({ fastIntervalMs, intervalMs }: Cadence): number =>
+  fastIntervalMs ?? Math.min(intervalMs, FAST_INTERVAL_MS_DEFAULT);
+
 /**
  * Time until the next probe: the interval, or the fast one while a status change is pending or `isUrgent`. A random
  * part of up to `jitterRatio` is taken off, so that the probes of many pools do not stay in step. It never exceeds the
@@ -111,8 +121,7 @@ export function probeDelayMs(
   random: Random,
   isUrgent = false,
 ): number {
-  const fastMs = cadence.fastIntervalMs ?? Math.min(cadence.intervalMs, FAST_INTERVAL_MS_DEFAULT);
-  const baseMs = isUrgent || isStatusChangePending(health) ? fastMs : cadence.intervalMs;
+  const baseMs = isUrgent || isStatusChangePending(health) ? fastIntervalOf(cadence) : cadence.intervalMs;
   return Math.round(baseMs * (1 - cadence.jitterRatio * random.next()));
 }
 

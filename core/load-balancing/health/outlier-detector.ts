@@ -1,79 +1,64 @@
-// Ejects a backend for a while if this isolate's requests to it fail: passive health checking. The rules are those of
-// Envoy's outlier detection. Errors of the connection and of the response are counted separately, so that an occasional
-// 503 does not save a backend that refuses connections, or the other way round. Envoy compares backends only at high
-// traffic, so attempt-log.ts adds a comparison that needs few requests.
+// Passive health checking: collects the evidence on a pool's backends, has it judged (judge-backend.ts), and keeps the
+// ejections that follow. Their length is that of Envoy's outlier detection.
 import type { Random } from '../../random.ts';
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
 import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
-import { AttemptLog } from './attempt-log.ts';
-import { FailedPaths, type Requested } from './failed-paths.ts';
-import { FailingClients } from './failing-clients.ts';
+import { AttemptLog, type Requested } from './attempt-log.ts';
+import type { Evidence, Occasion, OutlierParameters, Tally } from './evidence.ts';
+import { judgeBackend, type OutlierCause, type Verdict } from './judge-backend.ts';
 
-export interface OutlierParameters {
-  /** Failures in a row; 0 = off. */
-  readonly consecutiveGatewayErrors: number;
-  readonly consecutiveLocalErrors: number;
-  /** Share of a backend's requests in an interval, 0–1; 0 = off. */
-  readonly failureRatio: number;
-  /** Standard deviations below the mean success rate; 0 = backends are not compared at all. */
-  readonly deviation: number;
-  /** Fewest requests to a backend in an interval for its ratio or rate to count. */
-  readonly minRequests: number;
-  readonly intervalMs: number;
-  readonly baseEjectionMs: number;
-  readonly maxEjectionMs: number;
-  /**
-   * Share of the pool, 0–1. One backend may always be ejected unless this is 0; all may if there is a fallback pool.
-   */
-  readonly maxEjectedRatio: number;
-}
-
-export type OutlierCause =
-  | 'consecutive-gateway-errors'
-  | 'consecutive-local-errors'
-  | 'failure-ratio'
-  | 'success-rate'
-  | 'unreachable';
-
-export interface Detection {
+export interface Detection extends Verdict {
   readonly backend: string;
-  readonly cause: OutlierCause;
-  /** Epoch ms. Null if the backend is not ejected because too many are, no other is left, or only a few URLs or one client fail. */
+  /** Epoch ms. Null if the backend is not ejected. */
   readonly ejectedUntil: number | null;
 }
 
-interface BackendStats {
-  gatewayErrors: number;
-  localErrors: number;
-  /** Counts of the current interval. */
-  requests: number;
-  failures: number;
+/** Whether a backend is available apart from ejection. */
+export type IsUsable = (backend: string) => boolean;
+
+export interface PoolTraits {
+  /** Another pool takes the requests when no backend is left here. */
+  readonly hasFallback?: boolean | undefined;
+  /** A usable backend has passed its health checks. */
+  readonly hasProbes?: boolean | undefined;
+}
+
+interface Ejection {
+  readonly cause: OutlierCause;
+  /** Epoch ms. */
+  readonly at: number;
+  readonly until: number;
+  /** Before `until` if it has ended early. */
+  endsAt: number;
+  /** After a retest: the requests that must yet succeed. If one fails, the ejection resumes. */
+  trials: number;
+}
+
+interface BackendStats extends Tally {
+  /** The latest. */
+  ejection: Ejection | null;
   /** How often it was ejected, minus one for each interval since the last ejection ended. */
   ejections: number;
-  ejectedAt: number;
-  /** Epoch ms; 0 = never ejected. */
-  ejectedUntil: number;
   /** Since its last ejection. */
   hasSucceeded: boolean;
+  /** How often in a row it has passed a retest, and then failed a request. */
+  relapses: number;
 }
 
 const JITTER_RATIO = 0.1;
-const NO_COUNTS = { gatewayErrors: 0, localErrors: 0, requests: 0, failures: 0 };
-const NO_CLIENT = () => '';
+const TRIALS = 3;
+const NO_COUNTS = { gatewayErrors: 0, localErrors: 0, errors: 0, requests: 0, failures: 0 };
+const NONE: readonly Detection[] = [];
 
 export class OutlierDetector {
   readonly #random: Random;
   #parameters: OutlierParameters;
   /** Backends that may get traffic. */
   #eligible: readonly string[] = [];
-  #eligibleIds: ReadonlySet<string> = new Set();
-  /** True if another pool takes the requests when none is left here. */
-  #hasFallback = false;
+  #traits: PoolTraits = {};
   readonly #stats = new Map<string, BackendStats>();
   readonly #ejected = new ExpiringSet();
-  readonly #failedPaths = new FailedPaths();
-  readonly #failingClients = new FailingClients();
   readonly #log = new AttemptLog();
   #intervalStartedAt = Number.NEGATIVE_INFINITY;
 
@@ -82,108 +67,80 @@ export class OutlierDetector {
     this.#random = random;
   }
 
-  /**
-   * Applies a new configuration. A backend's statistics stay with its id; those of backends that are not in `all` are
-   * deleted. O(n).
-   */
+  /** Applies a new configuration. What is known of backends that are not in `kept` is forgotten. */
   reconfigure(
     parameters: OutlierParameters,
-    all: readonly string[],
+    kept: readonly string[],
     eligible: readonly string[],
-    hasFallback = false,
+    traits: PoolTraits = {},
   ): void {
     this.#parameters = parameters;
     this.#eligible = eligible;
-    this.#eligibleIds = new Set(eligible);
-    this.#hasFallback = hasFallback;
-    keepOnly(all, this.#stats, this.#ejected);
-    this.#failedPaths.keepOnly(all);
-    this.#failingClients.keepOnly(all);
+    this.#traits = traits;
+    const ids = new Set(kept);
+    keepOnly(ids, this.#stats, this.#ejected);
+    this.#log.forget((backend) => !ids.has(backend));
   }
 
   /**
-   * `isUsable` returns whether a backend is available apart from ejection. Requests to a backend that is already
-   * ejected are not counted. With `hasProbes`, a usable backend has passed its health checks, so a few broken URLs do
-   * not eject it. `client` names the request's sender. O(1) for a success; O(n) for a failure, and once an interval.
+   * Requests to a backend that is already ejected are not counted. `describe` is called only if the result matters.
+   * O(1) for a success; O(n) for a failure, and once an interval.
    */
   record(
     backend: string,
     outcome: AttemptOutcome,
     nowMs: number,
-    isUsable: (backend: string) => boolean,
-    requested: Requested | null = null,
-    client: (() => string) | null = null,
-    hasProbes = requested !== null,
+    isUsable: IsUsable,
+    describe: (() => Requested) | null = null,
+    isLate = false,
   ): readonly Detection[] {
-    const detections: Detection[] = [];
-    const detect = (found: string, cause: OutlierCause): void => {
-      // A spared backend keeps its counts, so that it is ejected as soon as there is more evidence.
-      const passesProbes = hasProbes && isUsable(found);
-      // Without probes, an outage looks like a broken URL, and must still reach the fallback pool.
-      const isRate = cause === 'success-rate' || (cause === 'failure-ratio' && !this.#hasFallback);
-      const mayBeUrl = hasProbes
-        ? passesProbes
-        : requested !== null && (isRate || this.#log.isBrokenUrl(this.#hasFallback));
-      const others = this.#eligible.filter((other) => other !== found);
-      const span = cause === 'failure-ratio' || cause === 'success-rate' ? 'interval' : 'streak';
-      const isInUse = (other: string) => this.#isInUse(other, nowMs, isUsable);
-      const isSpared =
-        (mayBeUrl && !this.#failedPaths.isBackendAtFault(found, span, isInUse)) ||
-        this.#failingClients.isOneClient(found, others, nowMs - this.#parameters.intervalMs, passesProbes);
-      const ejectedUntil = isSpared ? null : this.#ejectIfAllowed(found, nowMs, isUsable);
-      detections.push({ backend: found, cause, ejectedUntil });
-    };
-    if (nowMs - this.#intervalStartedAt >= this.#parameters.intervalMs) {
-      for (const outlier of this.#closeInterval(nowMs)) detect(outlier, 'success-rate');
-      this.#failedPaths.beginInterval();
-    }
+    const isIntervalOver = nowMs - this.#intervalStartedAt >= this.#parameters.intervalMs;
+    const detections = isIntervalOver ? this.#closeInterval(nowMs, isUsable) : NONE;
     if (outcome === 'edge-error' || this.ejectedUntil(backend, nowMs) !== null) return detections;
-    if (client !== null) this.#failingClients.record(backend, outcome === 'success', client, nowMs);
-    if (requested !== null) {
-      if (outcome === 'success') this.#failedPaths.recordSuccess(backend, requested);
-      else this.#failedPaths.recordFailure(backend, requested);
-      this.#log.add(backend, outcome !== 'success', requested, client ?? NO_CLIENT, this.#eligible.length);
-    }
-    const stats = this.#statsOf(backend);
-    const cause = this.#countAndDetect(stats, outcome);
-    if (cause !== null) detect(backend, cause);
-    const isCompared = requested !== null && this.#isCompared(outcome, stats);
-    if (isCompared && this.#isOutlier(backend, nowMs, isUsable)) {
-      const ejectedUntil = this.#mayEject(backend, nowMs, isUsable) ? this.eject(backend, nowMs, true) : null;
-      detections.push({ backend, cause: 'success-rate', ejectedUntil });
-    }
-    return detections;
+    const result = outcome !== 'success' ? 'failed' : isLate ? 'late' : 'served';
+    if (describe !== null) this.#log.add(backend, result, nowMs, describe, this.#eligible.length);
+    count(this.#statsOf(backend), outcome);
+    if (outcome === 'success') return detections;
+    const relapse = this.#resumeEjection(backend, nowMs, isUsable);
+    return detections.concat(relapse ?? this.#judge(backend, { type: outcome }, nowMs, isUsable));
+  }
+
+  /** Records that a request has had no response for a second. O(1). */
+  recordStall(backend: string, nowMs: number, describe: () => Requested): void {
+    if (this.ejectedUntil(backend, nowMs) === null)
+      this.#log.add(backend, 'stalled', nowMs, describe, this.#eligible.length);
+  }
+
+  /** Records that requests have been waiting for seconds, and none has had a response since `since`. O(n). */
+  recordSilence(backend: string, since: number, nowMs: number, isUsable: IsUsable): readonly Detection[] {
+    if (this.ejectedUntil(backend, nowMs) !== null) return NONE;
+    return this.#judge(backend, { type: 'silence', since }, nowMs, isUsable);
   }
 
   /** True if requests can go elsewhere. O(n). */
-  hasAlternative(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
+  hasAlternative(backend: string, nowMs: number, isUsable: IsUsable): boolean {
     if (this.#parameters.maxEjectedRatio === 0 || !this.#eligible.includes(backend)) return false;
-    // Keeping a failing backend here would keep requests from the fallback pool.
-    if (this.#hasFallback) return true;
-    return this.#eligible.some((other) => other !== backend && this.#isInUse(other, nowMs, isUsable));
+    return this.#traits.hasFallback === true || this.#peersOf(backend, nowMs, isUsable).length > 0;
   }
 
-  /**
-   * Ejects the backend whatever share of the pool is ejected already, because it certainly cannot respond. Returns
-   * until when. O(1).
-   */
-  eject(backend: string, nowMs: number, isByComparison = false): number {
+  /** Ejects the backend whatever share of the pool is ejected already. Returns until when. */
+  eject(backend: string, nowMs: number, cause: OutlierCause = 'unreachable'): number {
     const { intervalMs, baseEjectionMs, maxEjectionMs } = this.#parameters;
     const stats = Object.assign(this.#statsOf(backend), NO_COUNTS);
-    this.#failedPaths.clearBackend(backend);
+    const isByComparison = cause === 'success-rate';
     // The failures of an outage, such as a restart, must not have the backend ejected again at its next error.
-    if (!isByComparison) this.#log.forget(backend);
+    if (!isByComparison) this.#log.forget((other) => other === backend);
     // At low traffic a backend gets its next request late. That wait is no recovery, and must not shorten its ejection.
-    const quietSince = isByComparison && !stats.hasSucceeded ? nowMs : stats.ejectedUntil;
+    const quietSince = isByComparison && !stats.hasSucceeded ? nowMs : (stats.ejection?.endsAt ?? 0);
     const quietIntervals = Math.floor((nowMs - quietSince) / intervalMs);
     stats.ejections = Math.max(0, stats.ejections - quietIntervals) + 1;
     // A random extra, so that the isolates do not all return to the backend at once.
     const uncappedMs = baseEjectionMs * stats.ejections * (1 + JITTER_RATIO * this.#random.next());
-    stats.ejectedAt = nowMs;
+    const until = nowMs + Math.round(Math.min(uncappedMs, maxEjectionMs));
     stats.hasSucceeded = false;
-    stats.ejectedUntil = nowMs + Math.round(Math.min(uncappedMs, maxEjectionMs));
-    this.#ejected.add(backend, stats.ejectedUntil);
-    return stats.ejectedUntil;
+    stats.ejection = { cause, at: nowMs, until, endsAt: until, trials: 0 };
+    this.#ejected.add(backend, until);
+    return until;
   }
 
   /** Epoch ms; null if it is not ejected now. O(1). */
@@ -198,43 +155,72 @@ export class OutlierDetector {
 
   /** Epoch ms; −Infinity if it never was ejected or still is. O(1). */
   ejectionEndedAt(backend: string, nowMs: number): number {
-    const until = this.#stats.get(backend)?.ejectedUntil ?? 0;
-    return until > 0 && until <= nowMs ? until : Number.NEGATIVE_INFINITY;
+    const endsAt = this.#stats.get(backend)?.ejection?.endsAt;
+    return endsAt !== undefined && endsAt <= nowMs ? endsAt : Number.NEGATIVE_INFINITY;
   }
 
-  /** A `healthy` status that is newer than the ejection ends it. O(1). */
+  /** A `healthy` status that is newer than the ejection ends it. O(1) unless it does. */
   recordHealthy(backend: string, since: number, nowMs: number): void {
-    if (this.ejectedUntil(backend, nowMs) === null) return;
-    const stats = this.#statsOf(backend);
-    if (since <= stats.ejectedAt) return;
-    stats.ejectedUntil = Math.min(stats.ejectedUntil, nowMs);
+    if (since > (this.#stats.get(backend)?.ejection?.at ?? since)) this.#endEjection(backend, nowMs, 0);
+  }
+
+  /** Ends the ejection on trial, because a retest is not quite what clients send. */
+  recordRetestPassed(backend: string, nowMs: number): void {
+    this.#endEjection(backend, nowMs, TRIALS);
+  }
+
+  /** How often in a row the backend has passed a retest, and then failed its trial. O(1). */
+  relapsesOf(backend: string): number {
+    return this.#stats.get(backend)?.relapses ?? 0;
+  }
+
+  #endEjection(backend: string, nowMs: number, trials: number): void {
+    const ejection = this.#stats.get(backend)?.ejection;
+    if (!ejection || this.ejectedUntil(backend, nowMs) === null) return;
+    ejection.endsAt = nowMs;
+    ejection.trials = trials;
     this.#ejected.delete(backend);
+    this.#log.forget((other) => other === backend);
   }
 
-  #countAndDetect(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): OutlierCause | null {
-    const { consecutiveGatewayErrors, consecutiveLocalErrors, failureRatio, minRequests } = this.#parameters;
-    stats.requests++;
-    if (outcome === 'success') stats.hasSucceeded = true;
-    else stats.failures++;
-    if (outcome === 'local-error') stats.localErrors++;
-    else {
-      stats.localErrors = 0;
-      stats.gatewayErrors = outcome === 'gateway-error' ? stats.gatewayErrors + 1 : 0;
-    }
-    if (outcome === 'success') return null;
-    if (consecutiveLocalErrors > 0 && stats.localErrors >= consecutiveLocalErrors) {
-      return 'consecutive-local-errors';
-    }
-    if (consecutiveGatewayErrors > 0 && stats.gatewayErrors >= consecutiveGatewayErrors) {
-      return 'consecutive-gateway-errors';
-    }
-    const isMany = stats.requests >= minRequests;
-    const isTooMuch = failureRatio > 0 && stats.failures >= failureRatio * stats.requests;
-    return isMany && isTooMuch ? 'failure-ratio' : null;
+  /** A single failure proves little, so it never makes the ejection longer than it was. */
+  #resumeEjection(backend: string, nowMs: number, isUsable: IsUsable): Detection | null {
+    const stats = this.#statsOf(backend);
+    const { ejection } = stats;
+    if (!ejection?.trials || nowMs >= ejection.until) return null;
+    // Without a fallback pool, the backend has come back because the others do no better.
+    if (!this.#traits.hasFallback || !this.hasAlternative(backend, nowMs, isUsable)) return null;
+    const { cause, until } = ejection;
+    stats.relapses++;
+    stats.ejection = { cause, at: nowMs, until, endsAt: until, trials: 0 };
+    this.#ejected.add(backend, until);
+    return { backend, cause, action: 'eject', ejectedUntil: until };
   }
 
-  /** Returns the outliers of the interval that ends and begins the next one. */
-  #closeInterval(nowMs: number): readonly string[] {
+  #judge(backend: string, occasion: Occasion, nowMs: number, isUsable: IsUsable): readonly Detection[] {
+    const { hasFallback = false, hasProbes } = this.#traits;
+    const tally = this.#statsOf(backend);
+    const evidence: Evidence = {
+      backend,
+      occasion,
+      tally,
+      attempts: this.#log.attempts,
+      served: this.#log.served,
+      peers: new Set(this.#peersOf(backend, nowMs, isUsable)),
+      poolSize: this.#eligible.length,
+      ejected: this.#eligible.filter((id) => this.ejectedUntil(id, nowMs) !== null).length,
+      hasFallback,
+      probes: hasProbes ? (isUsable(backend) ? 'pass' : 'fail') : 'none',
+      nowMs,
+    };
+    const verdict = this.#eligible.includes(backend) ? judgeBackend(evidence, this.#parameters) : null;
+    if (verdict === null) return NONE;
+    const ejectedUntil = verdict.action === 'eject' ? this.eject(backend, nowMs, verdict.cause) : null;
+    return [{ backend, ...verdict, ejectedUntil }];
+  }
+
+  /** Judges the outliers of the interval that ends, and begins the next one. */
+  #closeInterval(nowMs: number, isUsable: IsUsable): readonly Detection[] {
     const { deviation, minRequests } = this.#parameters;
     const rates = new Map<string, number>();
     for (const [backend, { requests, failures }] of this.#stats) {
@@ -242,59 +228,48 @@ export class OutlierDetector {
         rates.set(backend, 1 - failures / requests);
       }
     }
+    const detections = (deviation > 0 ? lowOutliers(rates, deviation) : []).flatMap((backend) =>
+      this.#judge(backend, { type: 'low-success-rate' }, nowMs, isUsable),
+    );
     for (const stats of this.#stats.values()) {
       stats.requests = 0;
       stats.failures = 0;
     }
     this.#intervalStartedAt = nowMs;
-    return deviation > 0 ? lowOutliers(rates, deviation) : [];
+    return detections;
   }
 
-  #isInUse(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
-    return this.#eligibleIds.has(backend) && this.ejectedUntil(backend, nowMs) === null && isUsable(backend);
-  }
-
-  /** Errors whose own rule is turned off start no comparison, nor do those of a backend that is simply down. */
-  #isCompared(outcome: AttemptOutcome, { hasSucceeded }: BackendStats): boolean {
-    const { deviation, consecutiveGatewayErrors, consecutiveLocalErrors } = this.#parameters;
-    if (outcome === 'success' || deviation === 0) return false;
-    if (outcome === 'server-error') return true;
-    return outcome === 'local-error'
-      ? hasSucceeded && consecutiveLocalErrors > 0
-      : consecutiveGatewayErrors > 0;
-  }
-
-  /** The comparison must not undercut a higher limit for errors in a row. */
-  #isOutlier(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
-    const { consecutiveGatewayErrors, consecutiveLocalErrors } = this.#parameters;
-    if (this.ejectedUntil(backend, nowMs) !== null) return false;
-    const failuresMin = Math.max(consecutiveGatewayErrors, consecutiveLocalErrors);
-    return this.#log.isOutlier(backend, failuresMin, (other) => this.#isInUse(other, nowMs, isUsable));
-  }
-
-  /** Returns until when it is ejected, or null if it must stay. Its counts start again either way. */
-  #ejectIfAllowed(backend: string, nowMs: number, isUsable: (backend: string) => boolean): number | null {
-    if (this.#mayEject(backend, nowMs, isUsable)) return this.eject(backend, nowMs);
-    Object.assign(this.#statsOf(backend), NO_COUNTS);
-    return null;
-  }
-
-  #mayEject(backend: string, nowMs: number, isUsable: (backend: string) => boolean): boolean {
-    if (!this.hasAlternative(backend, nowMs, isUsable)) return false;
-    if (this.#hasFallback) return true;
-    let ejected = 0;
-    for (const other of this.#eligible) if (this.ejectedUntil(other, nowMs) !== null) ejected++;
-    return ejected < Math.max(1, Math.floor(this.#parameters.maxEjectedRatio * this.#eligible.length));
+  #peersOf(backend: string, nowMs: number, isUsable: IsUsable): string[] {
+    return this.#eligible.filter(
+      (id) => id !== backend && this.ejectedUntil(id, nowMs) === null && isUsable(id),
+    );
   }
 
   #statsOf(backend: string): BackendStats {
     let stats = this.#stats.get(backend);
     if (!stats) {
-      stats = { ...NO_COUNTS, ejections: 0, ejectedAt: 0, ejectedUntil: 0, hasSucceeded: false };
+      stats = { ...NO_COUNTS, ejection: null, ejections: 0, hasSucceeded: false, relapses: 0 };
       this.#stats.set(backend, stats);
     }
     return stats;
   }
+}
+
+function count(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): void {
+  stats.requests++;
+  if (outcome === 'local-error') stats.localErrors++;
+  else {
+    stats.localErrors = 0;
+    stats.gatewayErrors = outcome === 'gateway-error' ? stats.gatewayErrors + 1 : 0;
+  }
+  if (outcome !== 'success') {
+    stats.failures++;
+    stats.errors++;
+    return;
+  }
+  stats.errors = 0;
+  stats.hasSucceeded = true;
+  if (!stats.ejection?.trials || --stats.ejection.trials === 0) stats.relapses = 0;
 }
 
 /** With fewer rates, one bad rate moves mean and deviation so much that it is no outlier. */

@@ -16,6 +16,12 @@ const RESET_AFTER_MS = 120_000;
  */
 export type SuspicionReply = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
 
+/**
+ * What clients have met, though it may be their own doing: a status, or a long wait. One probe that fails in the same
+ * way confirms it. `inconclusive` only brings the next probe forward.
+ */
+export type Symptom = number | 'timeout' | 'inconclusive';
+
 interface ReportState {
   requestedAt: number;
   pauseMs: number;
@@ -25,6 +31,11 @@ interface ReportState {
 /** The throttle for one pool, by backend id. All calls are O(1). */
 export class SuspicionThrottle {
   readonly #reports = new Map<string, ReportState>();
+  readonly #pauseMsMax: number;
+
+  constructor(pauseMsMax = PAUSE_MS_MAX) {
+    this.#pauseMsMax = pauseMsMax;
+  }
 
   /**
    * Returns true if the edge may report the backend, and counts the report. `isOutlier` means that there was more than
@@ -60,7 +71,7 @@ export class SuspicionThrottle {
         return;
       case 'refuted':
       case 'not-probed':
-        report.pauseMs = Math.min(2 * report.pauseMs, PAUSE_MS_MAX);
+        report.pauseMs = Math.min(2 * report.pauseMs, this.#pauseMsMax);
         return;
       default:
         reply satisfies never;

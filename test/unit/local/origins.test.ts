@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
+import { documentDigest } from '../../../local/start/adopt-config.ts';
 import { configOfOrigins } from '../../../local/start/choose-config.ts';
 import { pointsAtMocks } from '../../../local/start/mocks-on-demand.ts';
 import type { Origins } from '../../../local/start/origins-config.ts';
@@ -149,6 +150,13 @@ describe('a state directory of release 0.3.0', () => {
     expect([pools.web.passHost, routes[0].id]).toEqual([undefined, id]);
     expect(configOf(`${line} --origin 1`).routes[0].id).toBe('site-2');
   });
+});
+
+it('keeps the configuration that release 0.4.0 made of a command', () => {
+  const digest = '97fe3275e6667a6bb43f46e817348e8d27c466b82b2f6858d0cea3013095906d';
+  expect(configOf('--origin 3001').pools.web.health.detectMissing).toBe(true);
+  writeFileSync(join(state, 'config-given'), `origins ${digest}\n`);
+  expect(documentDigest(JSON.stringify(configOf('--origin 3001')))).toBe(digest);
 });
 
 it.each([

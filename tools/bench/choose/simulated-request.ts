@@ -200,7 +200,7 @@ export class SimulatedRequest {
       sent: this.#tried.length - this.#refusals,
       notRepeatable: null,
       isUnsent: ending === 'dead',
-      isBackendOut: ending === 'dead',
+      isOutsideBudget: ending === 'dead',
       budgetLeft: state.retryBudget.remaining(time.nowMs),
       refusalPolicy: config.refusals,
       refused: this.#refused,

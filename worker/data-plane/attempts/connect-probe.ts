@@ -6,13 +6,8 @@ import { connect } from 'cloudflare:sockets';
 import { type ConnectProbeDependencies, probeConnection } from '../../../core/origins/connect-probe.ts';
 import { type Diagnosis, findCause } from '../../../core/origins/failure-cause.ts';
 import { openMsOf } from '../../../core/origins/transport.ts';
-import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { sleep } from '../../../runtime/waiting.ts';
-import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
-import type { AttemptFailure } from '../origin/attempt.ts';
-import type { RequestContext } from '../request/request-context.ts';
-import { recordConnectProbe } from './record-outcome.ts';
-import { reportSuspect, reportUnreachable } from './suspect.ts';
+import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
 const prober: ConnectProbeDependencies = {
   connect,
@@ -70,109 +65,6 @@ export async function probeIsUnresponsive(
   );
 }
 
-/**
- * Probes, once a second, the backends that are skipped as unreachable. One that accepts connections is used again, but
- * a pool with health checks waits for a check to confirm it.
- */
-export function reprobeUnreachable(ctx: RequestContext, pool: RuntimePool, nowMs: number): void {
-  const { edge, executionCtx } = ctx;
-  const { reachability } = pool.state;
-  for (const id of reachability.takeDueProbes(nowMs)) {
-    const backend = pool.backends.find((candidate) => candidate.id === id);
-    if (backend === undefined) continue;
-    // It may have got its binding since it was found unreachable.
-    if (backend.binding !== null) {
-      reachability.recordReachable(id, nowMs);
-      continue;
-    }
-    const probe = probeConnection(prober, backend.origin, pool.config.timeouts.attemptMs);
-    executionCtx.waitUntil(
-      probe.then((found) => {
-        if (found !== 'open') return;
-        if (pool.config.health) reportSuspect(ctx, pool, id, 'unreachable', true);
-        else reachability.recordReachable(id, edge.now());
-      }),
-    );
-  }
-}
-
-/** How long an attempt waits before its backend is probed. Most responses have arrived by then. */
-const PROBE_DELAY_MS = 1_000;
-
-export function probeDelayMs(limitMs: number): number {
-  return Math.min(PROBE_DELAY_MS, Math.ceil(limitMs / 4));
-}
-
-const SILENT: AttemptFailure = {
-  type: 'failed',
-  code: 'origin-unreachable',
-  detail: 'connection timed out',
-  reach: 'unreachable',
-  probe: 'silent',
-};
-
-/**
- * Probes the backend of a slow attempt. A host that is down is as silent as a slow application: requests fail over from
- * the former within seconds, and wait for the latter. Only for requests that may be retried, since the backend may have
- * received this one over an older connection.
- */
-export class SlowAttemptProbe {
-  readonly #ctx: RequestContext;
-  readonly #backend: RuntimeBackend;
-  readonly #startedAt: number;
-  readonly #limitMs: number;
-  #isSilent = false;
-  #hasEnded = false;
-
-  constructor(ctx: RequestContext, backend: RuntimeBackend, startedAt: number, limitMs: number) {
-    this.#ctx = ctx;
-    this.#backend = backend;
-    this.#startedAt = startedAt;
-    this.#limitMs = limitMs;
-  }
-
-  /** Aborts the attempt if the address is unresponsive. */
-  async probe(attempt: AbortController): Promise<void> {
-    if (this.#backend.binding !== null) return;
-    // No probe is needed if another request has had a response since. On Cloudflare, sockets reveal nothing.
-    if (this.#backend.state.lastResponseAt > this.#startedAt || isOnCloudflare(this.#ctx.request)) return;
-    const { now } = this.#ctx.edge;
-    const isDown = await probeIsUnresponsive(this.#backend, this.#startedAt, this.#limitMs, now);
-    if (!isDown || this.#hasEnded) return;
-    this.#isSilent = true;
-    attempt.abort();
-  }
-
-  /** Call when the attempt has ended. Returns the failure if the address was unresponsive. */
-  end(): AttemptFailure | null {
-    this.#hasEnded = true;
-    return this.#isSilent ? SILENT : null;
-  }
-}
-
-/**
- * Adds what the runtime's error leaves open: whether the backend accepts connections, and a readable cause. Call after
- * the failure is counted. On Cloudflare the status already identifies the cause.
- */
-export async function explainFailure(
-  ctx: RequestContext,
-  pool: RuntimePool,
-  backend: RuntimeBackend,
-  failure: AttemptFailure,
-  limitMs: number,
-): Promise<AttemptFailure> {
-  const { code, detail, status, reach } = failure;
-  const { request } = ctx;
-  if (reach !== undefined) reportUnreachable(ctx, pool, backend);
-  if (code !== 'origin-unreachable' || status !== undefined) return failure;
-  if (request.signal.aborted || isOnCloudflare(request) || backend.binding !== null) return failure;
-  if (failure.probe !== undefined) {
-    recordConnectProbe(ctx, pool, backend, failure.probe);
-    return failure;
-  }
-  const { probe, cause } = await diagnoseFailure(backend, detail, limitMs, ctx.edge.now);
-  recordConnectProbe(ctx, pool, backend, probe);
-  if (probe === 'open') return { ...failure, detail: cause };
-  reportUnreachable(ctx, pool, backend);
-  return { ...failure, detail: cause, reach: reach ?? 'unreachable' };
+export async function acceptsConnections({ origin }: RuntimeBackend, limitMs: number): Promise<boolean> {
+  return (await probeConnection(prober, origin, limitMs)) === 'open';
 }

@@ -1,10 +1,11 @@
-// Hedged requests: makes an attempt, and starts further ones in parallel if it is slow. The first good response wins,
-// and the other attempts are cancelled. Hedges use the retry budget and count toward `attemptsMax`. A cancelled attempt
-// counts as load on its backend, not as a failure.
+// Hedged requests: makes an attempt, and starts further ones in parallel if it is slow, or its backend has been found
+// dead. The first good response wins, and the other attempts are cancelled. Hedges count toward `attemptsMax`. A
+// cancelled attempt counts as load on its backend, not as a failure.
 import { isFinalStatus } from '../../../core/load-balancing/attempts/retry-decision.ts';
-import { within } from '../../../runtime/waiting.ts';
+import { isSilent, isSlow } from '../../isolate/backend-condition.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
+import { fallbackAfter } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import {
   type CancelHandle,
@@ -15,10 +16,12 @@ import {
 } from './make-attempt.ts';
 import { acquireAlternativePermit, type Permit } from './permit.ts';
 
-interface Runner {
-  readonly cancelHandle: CancelHandle;
-  /** Resolves when the attempt has ended. `attempt` is null if it was cancelled. */
-  readonly ended: Promise<{ readonly runner: Runner; readonly attempt: OriginAttempt | null }>;
+export interface HedgePlan {
+  /** Null if slowness alone causes no hedge. */
+  readonly delayMs: number | null;
+  readonly attemptsLeft: number;
+  /** The request may leave a backend that is found dead. */
+  readonly mayEscape: boolean;
 }
 
 /**
@@ -31,60 +34,101 @@ export function hedgeDelayMs({ config, state }: RuntimePool, nowMs: number): num
 }
 
 /** `tried`: indexes of the backends that this request has tried, that of `first` included. Hedges are added. */
-export async function makeHedgedAttempt(
+export function makeHedgedAttempt(
   ctx: RequestContext,
   pool: RuntimePool,
   first: Permit,
   outbound: OutboundRequest,
   kind: 'first' | 'retry',
   tried: number[],
-  delayMs: number | null,
+  { delayMs, attemptsLeft, mayEscape }: HedgePlan,
 ): Promise<OriginAttempt> {
-  const running = new Set<Runner>();
-  const cancelRunning = (): void => {
-    for (const { cancelHandle } of running) cancelHandle.cancel();
-  };
-  const start = (permit: Permit, as: OriginAttempt['kind']): void => {
-    const cancelHandle: CancelHandle = { cancel() {} };
-    const attempt = makeAttempt(ctx, pool, permit, outbound, as, cancelHandle);
-    const runner: Runner = { cancelHandle, ended: attempt.then((ended) => ({ runner, attempt: ended })) };
-    running.add(runner);
-    attempt.catch(cancelRunning);
-  };
+  const { promise, resolve, reject } = Promise.withResolvers<OriginAttempt>();
   const { hedge, retry } = pool.config;
-  let hedgesLeft = delayMs === null ? 0 : Math.min(hedge.max, retry.attemptsMax - tried.length);
-  let bestSoFar: OriginAttempt | null = null;
-  start(first, kind);
-  for (;;) {
-    const next = Promise.race([...running].map(({ ended }) => ended));
-    const end = hedgesLeft > 0 && delayMs !== null ? await within(next, delayMs) : await next;
-    if (end === null) {
-      const permit = acquireHedgePermit(ctx, pool, tried, outbound.deadlineAt);
-      if (permit === null) hedgesLeft = 0;
-      else {
-        hedgesLeft--;
-        start(permit, 'hedge');
-      }
-      continue;
-    }
-    running.delete(end.runner);
-    const { attempt } = end;
-    if (attempt === null) throw new Error('makeAttempt returned null for an attempt that was not cancelled');
-    const isGood =
-      attempt.end.type === 'responded' &&
-      !attempt.end.isRefused &&
-      isFinalStatus(retry, attempt.end.response.status);
-    const best: OriginAttempt =
-      isGood || bestSoFar === null || bestSoFar.end.type === 'failed' ? attempt : bestSoFar;
-    const worse: OriginAttempt | null = best === attempt ? bestSoFar : attempt;
-    if (worse !== null) discardAttempt(ctx, worse);
-    if (isGood || running.size === 0) {
-      cancelRunning();
-      ctx.state.backend = best.backend.id;
-      return best;
-    }
-    bestSoFar = best;
+  const running = new Set<CancelHandle>();
+  const triedMax = tried.length + attemptsLeft;
+  let timer: ReturnType<typeof setTimeout> | null = null;
+  let best: OriginAttempt | null = null;
+
+  function start(permit: Permit, as: OriginAttempt['kind']): void {
+    const position = as === 'hedge' ? tried.push(permit.index) : tried.length;
+    const mayLeave = () => running.has(handle) && tried.length === position && position < triedMax;
+    const handle: CancelHandle = {
+      cancel() {},
+      escape: mayEscape
+        ? {
+            hedge() {
+              const other = mayLeave() ? acquireEscapePermit(ctx, pool, tried) : null;
+              if (other !== null) start(other, 'hedge');
+            },
+            hasFallback: () =>
+              mayLeave() && fallbackAfter(ctx.edge, ctx, pool, tried, ctx.edge.now()) !== null,
+          }
+        : null,
+    };
+    running.add(handle);
+    makeAttempt(ctx, pool, permit, outbound, as, handle)
+      .then((attempt) => {
+        if (attempt === null) return;
+        if (running.delete(handle)) onEnded(attempt);
+        else discardAttempt(ctx, attempt);
+      })
+      .catch((error) => {
+        running.delete(handle);
+        permit.release();
+        stop();
+        reject(error);
+      });
   }
+
+  function onEnded(attempt: OriginAttempt): void {
+    const { end } = attempt;
+    const isGood = end.type === 'responded' && !end.isRefused && isFinalStatus(retry, end.response.status);
+    const before = best;
+    best = isGood || before === null || before.end.type === 'failed' ? attempt : before;
+    if (before !== null) discardAttempt(ctx, best === attempt ? before : attempt);
+    // An error of another backend is not worth waiting out a dead one.
+    if (!isGood && running.size > 0 && (delayMs !== null || attempt.kind !== 'hedge')) return;
+    stop();
+    ctx.state.backend = best.backend.id;
+    resolve(best);
+  }
+
+  function stop(): void {
+    if (timer !== null) clearTimeout(timer);
+    for (const handle of running) handle.cancel();
+    running.clear();
+  }
+
+  function hedgeLater(afterMs: number, hedgesLeft: number): void {
+    timer = setTimeout(() => {
+      const permit =
+        tried.length < triedMax ? acquireHedgePermit(ctx, pool, tried, outbound.deadlineAt) : null;
+      if (permit === null) return;
+      start(permit, 'hedge');
+      if (hedgesLeft > 1) hedgeLater(afterMs, hedgesLeft - 1);
+    }, afterMs);
+  }
+
+  start(first, kind);
+  if (delayMs !== null) hedgeLater(delayMs, hedge.max);
+  return promise;
+}
+
+/**
+ * The hedge takes the place of an attempt that nobody works on, so it needs no retry budget, unless the other backend
+ * is slow too: then the pool may be overloaded.
+ */
+function acquireEscapePermit(ctx: RequestContext, pool: RuntimePool, tried: number[]): Permit | null {
+  const nowMs = ctx.edge.now();
+  const silent = pool.backends.flatMap((backend, index) => (isSilent(backend, nowMs) ? index : []));
+  return acquireAlternativePermit(
+    ctx,
+    pool,
+    [...tried, ...silent],
+    nowMs,
+    (backend) => !isSlow(backend, nowMs) || pool.state.retryBudget.tryAcquire(nowMs),
+  );
 }
 
 /** Returns null if the deadline has passed, no other backend may be tried, or the retry budget is used up. */

@@ -22,10 +22,11 @@ import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { withVarySpellings } from '../origin/vary-spellings.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { enterCircuit, leaveCircuit, recordCircuitBodyFailure } from './circuit.ts';
-import { explainFailure, probeDelayMs, SlowAttemptProbe } from './connect-probe.ts';
+import { explainFailure } from './explain-failure.ts';
 import type { Permit } from './permit.ts';
 import { reportFailure, reportPanic, reportPlatformCacheHit, trackRefusals } from './pool-events.ts';
 import { attributeHead, type BodyFault, recordBodyOutcome, recordHeadOutcome } from './record-outcome.ts';
+import { type Escape, SlowAttempt, WATCH_INTERVAL_MS, watchDelayMs } from './slow-attempt.ts';
 import { trackUpload } from './upload-timeouts.ts';
 
 export interface OriginResult {
@@ -68,7 +69,7 @@ export interface OriginAttempt {
 export interface OutboundRequest {
   readonly fields: Fields;
   readonly body: OriginBody;
-  /** The request must not be sent again if a backend may have received it. */
+  /** The transport must prove it if the request reaches no backend, as it may not be sent again otherwise. */
   readonly isOnce: boolean;
   readonly deadlineAt: number;
 }
@@ -77,6 +78,8 @@ export interface OutboundRequest {
 export interface CancelHandle {
   /** Set when the attempt begins. Releases the backend's permit at once. */
   cancel(): void;
+  /** Null if the request must wait for this backend, whatever becomes of it. */
+  readonly escape: Escape | null;
 }
 
 /** Takes ownership of the permit, unless it rejects with an error of the edge. Null if the attempt was cancelled. */
@@ -119,22 +122,26 @@ export async function makeAttempt(
     };
   }
   const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, deadlineAt - startedAt));
-  // A request that may be retried does not wait the full timeout for a host that is down.
-  const probeAfterMs = isOnce || body instanceof ReadableStream ? null : probeDelayMs(limitMs);
-  if (probeAfterMs === null) markLongRunning();
-  let slowProbe = null as SlowAttemptProbe | null;
+  // The time of a streamed upload says nothing about the backend.
+  const isWatched = !(body instanceof ReadableStream);
+  if (!isWatched) markLongRunning();
+  let slow = null as SlowAttempt | null;
   let onTimeout = (): void => {
-    if (probeAfterMs === null || slowProbe !== null) {
+    const leftMs = startedAt + limitMs - edge.now();
+    if (!isWatched || leftMs <= 0) {
       controller.abort();
       return;
     }
-    markLongRunning();
-    limit.reset(limitMs - probeAfterMs);
-    slowProbe = new SlowAttemptProbe(ctx, backend, startedAt, limitMs);
-    void slowProbe.probe(controller);
+    limit.reset(Math.min(leftMs, WATCH_INTERVAL_MS));
+    if (slow === null) {
+      markLongRunning();
+      slow = new SlowAttempt(ctx, pool, backend, startedAt, controller);
+      if (!isOnce) void slow.probeHost(limitMs);
+    }
+    slow.watch(cancelHandle?.escape ?? null);
   };
   const limit = new TimeLimit(edge.now, () => onTimeout());
-  limit.reset(probeAfterMs ?? limitMs);
+  limit.reset(isWatched ? watchDelayMs(limitMs) : limitMs);
   const upload = trackUpload(ctx, body, limit, { limitMs, idleMs }, controller);
   const timeoutReason = () => upload?.timeoutReason() ?? `no response headers within ${limitMs} ms`;
   const ended = await attemptOnce(limit, controller.signal, timeoutReason, (signal) => {
@@ -155,8 +162,9 @@ export async function makeAttempt(
     return body === null ? sent : untilAborted(sent, signal);
   });
   upload?.end();
-  const end = slowProbe?.end() ?? ended;
+  const end = slow?.end() ?? ended;
   if (isCancelled) {
+    limit.stop();
     if (end.type === 'responded') cancelBody(end.response, null);
     return null;
   }
@@ -187,10 +195,13 @@ export async function makeAttempt(
     if (fault === 'backend') reportFailure(ctx, pool, backend, explained);
     return count(explained, fault, endedAt);
   }
-  if (headOutcome !== 'edge-error' || isRefused) backend.state.lastResponseAt = endedAt;
+  if (headOutcome !== 'edge-error' || isRefused) {
+    backend.state.lastResponseAt = endedAt;
+    backend.state.downtime.recordResponse();
+  }
   trackRefusals(ctx, pool, backend, isRefused, endedAt);
   if (headOutcome === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);
-  if (cancelHandle !== null && headOutcome === 'success') {
+  if (cancelHandle !== null && pool.config.hedge.enabled && headOutcome === 'success') {
     pool.state.hedgeDelay.record(backend.id, endedAt - startedAt, endedAt);
   }
   const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));
@@ -213,7 +224,7 @@ export async function makeAttempt(
   const done = once((fault?: BodyFault) => {
     release();
     if (fault !== undefined && ctx.faultOf('bad-body') !== 'backend') return;
-    recordBodyOutcome(ctx, pool, backend, headOutcome, fault ?? null);
+    recordBodyOutcome(ctx, pool, backend, headOutcome, fault ?? null, slow !== null);
     if (fault !== undefined && headOutcome === 'success') recordCircuitBodyFailure(ctx, pool, backend, era);
   });
   const isLate = first !== 'broken' && first?.chunk === null;

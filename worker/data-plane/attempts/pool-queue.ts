@@ -48,7 +48,7 @@ export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Pro
     for (;;) {
       const nowMs = edge.now();
       const position = waiting.positionOf(ticket, nowMs);
-      const choice = position === 0 ? acquirePermit(ctx, pool, [], nowMs) : null;
+      const choice = position === 0 && !request.signal.aborted ? acquirePermit(ctx, pool, [], nowMs) : null;
       if (choice !== null && !isFull(pool, choice)) return finish(choice);
       const leftMs = joinedAt + timeoutMs - nowMs;
       if (leftMs <= 0 || request.signal.aborted)

@@ -3,7 +3,7 @@
 // get the new health status, and this one fetches it at once.
 import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import { isDiscovered, monitorVantagesOf } from '../../../core/discovery/discovered-backends.ts';
-import type { SuspicionReply } from '../../../core/load-balancing/health/suspicion-throttle.ts';
+import type { SuspicionReply, Symptom } from '../../../core/load-balancing/health/suspicion-throttle.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -34,6 +34,26 @@ export function reportSuspect(
       edge.snapshots.observeVersions(snapshot.version, snapshot.healthEpoch + 1);
   };
   executionCtx.waitUntil(report());
+}
+
+/** Has the backend probed for something that is no failure unless the probe shows it too. */
+export function reportSymptom(
+  { edge, executionCtx }: RequestContext,
+  { name, config, state: { symptoms } }: RuntimePool,
+  backend: string,
+  symptom: Symptom,
+): void {
+  if (!config.health || symptoms.isAwaited(backend, edge.now())) return;
+  if (!symptoms.tryReport(backend, false, edge.now())) return;
+  const reply = firstReply(vantagesOf(config.health), (vantage) =>
+    edge.healthMonitor(name, vantage).suspect(name, backend, String(symptom), symptom),
+  );
+  executionCtx.waitUntil(
+    reply.then((found) => {
+      symptoms.recordReply(backend, found);
+      if (found === 'confirmed') edge.snapshots.refresh(executionCtx);
+    }),
+  );
 }
 
 /** Tells service discovery, once a second, that no connection to one of its backends could be opened. */

@@ -22,7 +22,7 @@ export interface UploadObserver {
 }
 
 /** `fetch` reads a body before it has a connection, so this much is kept until the response begins. */
-const REPLAY_BYTES_MAX = 256 * 1024;
+export const REPLAY_BYTES_MAX = 256 * 1024;
 
 const bodies = new WeakMap<ReadableStream, StreamedBody>();
 

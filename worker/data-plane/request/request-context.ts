@@ -99,7 +99,7 @@ export class RequestContext {
   readonly request: Request;
   readonly edge: Edge;
   readonly executionCtx: ExecutionContext;
-  /** Its version never changes, but it may get a pool's first list of discovered backends. */
+  /** Its version never changes, but a request that waits gets newer health statuses and backends. */
   snapshot: EdgeSnapshot;
   readonly requestedTarget: Target;
   readonly target: Target;

@@ -8,6 +8,7 @@ import { tierStates } from '../../../../core/load-balancing/selection/tiers.ts';
 import { seededRandom } from '../../../../core/random.ts';
 import type { HealthStatus } from '../../../../durable-objects/interfaces/directory.ts';
 import { chooseBackend, selectionInput } from '../../../../worker/data-plane/pools/choose-backend.ts';
+import { downSince } from '../../../../worker/isolate/backend-condition.ts';
 import type { EdgeSnapshot } from '../../../../worker/isolate/edge-snapshot.ts';
 import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
@@ -62,8 +63,34 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
   const inputNow = () =>
     selectionInput({ snapshot, target, received: [], clientIp: '' }, poolNow(), [], clock.at);
   serve(pool);
-  return { clock, serve, choose, setHealth, shareOf, poolNow, inputNow };
+  return { clock, serve, choose, setHealth, shareOf, poolNow, inputNow, snapshotNow: () => snapshot };
 }
+
+it.each([
+  [{ url: 'http://new.example' }, false],
+  [{ state: 'draining' }, false],
+  [{ weight: 2 }, true],
+])('after a version with %j, and its rollback, an ejection holds: %s', (change, holds) => {
+  const edge = edgeOf({ backends: [backend('a'), backend('b')] });
+  edge.poolNow().state.outliers.eject('a', edge.clock.at);
+  for (const more of [change, {}]) {
+    edge.serve({ backends: [backend('a', more), backend('b')] });
+    edge.poolNow();
+  }
+  expect(edge.shareOf('a', 10) === 0).toBe(holds);
+});
+
+it('dates an outage by the health status, which a new isolate has too, or by its own connections', () => {
+  const edge = edgeOf({ backends: [...'abcde'].map((id) => backend(id)), health }, { at: 50_000 });
+  const pool = edge.poolNow();
+  const [, , c, d] = pool.backends;
+  for (const id of 'bcd') edge.setHealth(id, 'unhealthy', 2_000);
+  c?.state.downtime.recordFailure(1_000);
+  if (d) d.state.lastResponseAt = 40_000;
+  pool.state.outliers.eject('e', 50_000);
+  const since = pool.backends.map((one) => downSince(edge.snapshotNow(), pool, one, 50_000));
+  expect(since).toEqual([50_000, 2_000, 1_000, 40_000, -Infinity]);
+});
 
 describe('slow start at an edge', () => {
   const backends = ['a', 'b', 'c', 'd'].map((id) => backend(id));

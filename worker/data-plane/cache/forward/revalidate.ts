@@ -42,7 +42,8 @@ export async function revalidate(
   const isConditional = stale.canRevalidate && isFrom(pool);
   const fields = isConditional ? ctx.fields : fieldsToFill(ctx, cached, pool);
   const sentFields = isConditional ? fieldsToRevalidate(fields, stale.stored) : fields;
-  const outcome = markUnconditional(ctx, await fetchOrigin(ctx, pool, sentFields), fields);
+  const mayWait = actionOn(ctx, stale, { type: 'unreachable' }) !== 'serve-stale';
+  const outcome = markUnconditional(ctx, await fetchOrigin(ctx, pool, sentFields, mayWait), fields);
   const isNotModified = isConditional && outcome.type === 'responded' && outcome.response.status === 304;
   if (!isNotModified) return serveStaleOnError(ctx, cached, stale, pool, outcome);
   outcome.done();
@@ -80,8 +81,7 @@ async function serveStaleOnError(
 ): Promise<OriginOutcome | FromStale> {
   const failure: OriginFailure =
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
-  const request = { method: ctx.request.method, fields: ctx.fields };
-  const decision = decideOnOriginFailure(stale.stored, request, failure, ctx.edge.now(), ctx.route.cache);
+  const decision = actionOn(ctx, stale, failure);
   const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   if (body !== null) {
     releaseLeaseInBackground(ctx, cached, pool.name);
@@ -100,6 +100,14 @@ async function serveStaleOnError(
   return decision === 'cannot-revalidate' && isOperatorOnly(outcome.error.code)
     ? cannotRevalidate(outcome.error)
     : outcome;
+}
+
+function actionOn(
+  { request, fields, edge, route }: RequestContext,
+  { stored }: StaleEntry,
+  failure: OriginFailure,
+) {
+  return decideOnOriginFailure(stored, { method: request.method, fields }, failure, edge.now(), route.cache);
 }
 
 function cannotRevalidate(cause: EdgeError): OriginOutcome {

@@ -5,11 +5,8 @@ import {
   type AttemptOutcome,
   outcomeOfStatus,
 } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
-import {
-  lowOutliers,
-  OutlierDetector,
-  type OutlierParameters,
-} from '../../../../../core/load-balancing/health/outlier-detector.ts';
+import type { OutlierParameters } from '../../../../../core/load-balancing/health/evidence.ts';
+import { lowOutliers, OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 
 const DEFAULTS: OutlierParameters = {
@@ -55,15 +52,20 @@ function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}
 }
 
 describe('a pool whose probes pass', () => {
-  const requested = (url: string, method = 'GET') => ({
-    method,
-    target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
-  });
+  let clients = 0;
+  const requested =
+    (url: string, method = 'GET') =>
+    () => ({
+      client: `client ${clients++}`,
+      pin: '',
+      method,
+      target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
+    });
 
   /** `requests`: "backend URL letter [method]", played in turn, `rounds` times. Returns the backends that are ejected. */
   function ejectedAfter(rounds: number, ...requests: string[]): string[] {
     const { detector, until } = pool(['a', 'b']);
-    detector.reconfigure(DEFAULTS, ['a', 'b'], ['a', 'b'], true);
+    detector.reconfigure(DEFAULTS, ['a', 'b'], ['a', 'b'], { hasFallback: true, hasProbes: true });
     for (const request of Array.from({ length: rounds }, () => requests).flat()) {
       const [backend = '', url = '', letter = '', method] = request.split(' ');
       detector.record(backend, OUTCOMES[letter] ?? 'success', 0, () => true, requested(url, method));
@@ -124,7 +126,7 @@ describe('a pool with a fallback', () => {
     const left = (maxEjectedRatio: number, hasFallback: boolean) => {
       const parameters = { ...DEFAULTS, maxEjectedRatio };
       const { detector, play, until } = pool(['a', 'b'], parameters);
-      detector.reconfigure(parameters, ['a', 'b'], ['a', 'b'], hasFallback);
+      detector.reconfigure(parameters, ['a', 'b'], ['a', 'b'], { hasFallback });
       for (const backend of ['a', 'b']) play(backend, 'ggggg');
       return ['a', 'b'].filter((backend) => until(backend, 1) === null);
     };
@@ -284,7 +286,7 @@ describe('an ejection', () => {
     unusable.add('b');
     expect(play('a', 'ggggg')).toEqual(['4:a:consecutive-gateway-errors:kept']);
     unusable.clear();
-    expect(play('a', 'ggggg')).toEqual(['4:a:consecutive-gateway-errors']);
+    expect(play('a', 'g')).toEqual(['0:a:consecutive-gateway-errors']);
     expect(play('b', 'ggggg')).toEqual(['4:b:consecutive-gateway-errors:kept']);
   });
 

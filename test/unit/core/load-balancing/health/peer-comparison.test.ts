@@ -11,7 +11,9 @@ interface Site {
   readonly urlOf?: (n: number, chance: number) => string;
   readonly clientOf?: (n: number) => string;
   /** Default: round robin. */
-  readonly hashBy?: 'url' | 'client';
+  readonly hashBy?: 'url' | 'client' | 'tenant';
+  /** The others get requests only while the first is ejected. */
+  readonly hasStandby?: boolean;
   /** The first backend gets only every nth request. */
   readonly canaryEvery?: number;
   readonly backends?: number;
@@ -36,7 +38,7 @@ function play(site: Site) {
   const parameters = outlierSchema.parse(site.outlier ?? {});
   const random = seededRandom(1);
   const detector = new OutlierDetector(parameters, random);
-  detector.reconfigure(parameters, ids, ids, site.hasFallback);
+  detector.reconfigure(parameters, ids, ids, { hasProbes: true, ...site });
   const ejected = new Set<string>();
   let [failures, failuresUntilEjection, ejections] = [0, 0, 0];
   for (let n = 0; n < requests; n++) {
@@ -44,13 +46,16 @@ function play(site: Site) {
     const usable = ids
       .slice(n % (site.canaryEvery ?? 1) === 0 ? 0 : 1)
       .filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
-    const backend = usable[(site.hashBy ? hashKey({ url, client }[site.hashBy]) >>> 0 : n) % usable.length];
+    const pin = site.hashBy ? { url, client, tenant: client.replace(/ .*/, '') }[site.hashBy] : '';
+    const backend = usable[site.hasStandby ? 0 : (pin === '' ? n : hashKey(pin) >>> 0) % usable.length];
     if (backend === undefined) continue;
     const status = statusOf(backend, url, client, random.next());
     if (status >= 500) failures++;
     if (ejected.size === 0) failuresUntilEjection = failures;
     const requested = {
       method: 'GET',
+      client,
+      pin,
       target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
     };
     const outcome = outcomeOfStatus(status);
@@ -59,9 +64,7 @@ function play(site: Site) {
       outcome,
       n * gapMs,
       () => true,
-      requested,
-      () => client,
-      site.hasProbes ?? true,
+      () => requested,
     ))
       if (one.ejectedUntil !== null) {
         ejected.add(one.backend);
@@ -86,6 +89,10 @@ describe('a backend that answers 500', () => {
     ['for URLs that differ in the query', { urlOf: (n) => `/?p=${n}` }],
     ['when URLs are hashed', { hashBy: 'url' }],
     ['when clients are sticky', { hashBy: 'client' }],
+    ['when only a few clients are sticky', { hashBy: 'client', clientOf: (n) => `client ${n % 15}` }],
+    ['beside an idle standby', { hasStandby: true }],
+    ['beside a standby, with one client', { hasStandby: true, clientOf: () => 'curl' }],
+    ['beside a fallback pool', { backends: 1, hasFallback: true }],
   ])('is ejected after a few failures %s', (_, site) => {
     const { ejected, failuresUntilEjection } = play({ statusOf: firstIsBroken, ...site });
     expect(ejected).toEqual(['b0']);
@@ -105,9 +112,28 @@ describe('a backend that answers 500', () => {
     expect(play({ statusOf }).ejected).toEqual(['b0']);
   });
 
-  it('is ejected beside another that does', () => {
-    const statusOf = (backend: string) => (backend === 'b2' ? 200 : 500);
-    expect(play({ statusOf, outlier: { maxEjectedRatio: 1 } }).ejected).toEqual(['b0', 'b1']);
+  it.each([500, 503])('is ejected beside others that answer %i, as far as a given limit allows', (status) => {
+    const site = { statusOf: (backend: string) => (backend === 'b3' ? 200 : status), backends: 4, gapMs: 1 };
+    const { ejected, failures } = play(site);
+    expect(ejected).toEqual(['b0', 'b1', 'b2']);
+    expect(failures).toBeLessThanOrEqual(24);
+    const ejectedWith = (maxEjectedRatio: number) =>
+      play({ ...site, outlier: { maxEjectedRatio } }).ejected.length;
+    expect([0.1, 0.5].map(ejectedWith)).toEqual([1, 2]);
+  });
+
+  it('gives way to a standby for a single endpoint only if the pool has served no other', () => {
+    const ejectedAfter = (first: string) => {
+      let n = 0;
+      const statusOf = (backend: string) => (backend === 'b0' && ++n > 3 ? 500 : 200);
+      return play({ statusOf, hasStandby: true, urlOf: (i) => (i === 0 ? first : '/graphql') }).ejected;
+    };
+    expect(['/graphql', '/'].map(ejectedAfter)).toEqual([['b0'], []]);
+  });
+
+  it('is ejected if all clients have one hash key, as behind a proxy', () => {
+    const site = { statusOf: () => 500, hashBy: 'tenant', requests: 8 } as const;
+    expect(play(site).ejected).toHaveLength(1);
   });
 
   it.each([{ deviation: 0 }, { maxEjectedRatio: 0 }, { consecutiveGatewayErrors: 1_000 }])(
@@ -153,6 +179,24 @@ describe('no backend is ejected', () => {
     const clientOf = (n: number) => (n % 4 === 0 ? 'bot' : `client ${n}`);
     const statusOf: Site['statusOf'] = (_, __, client) => (client === 'bot' ? 500 : 200);
     expect(play({ statusOf, clientOf, hashBy: 'client' })).toMatchObject({ ejected: [], failures: 150 });
+  });
+
+  it.each<[string, Partial<Site>, (n: number) => string]>([
+    ['a sticky client', { hashBy: 'client' }, () => 'limited'],
+    ['the clients of one hash key', { hashBy: 'tenant' }, (n) => `limited ${n}`],
+    ['a client of a primary', { hasStandby: true }, () => 'limited'],
+  ])('for a flood of failures of %s', (_, site, limited) => {
+    const clientOf = (n: number) => (n < 10 || n % 50 === 0 ? `other${n}` : limited(n));
+    for (const status of [500, 503]) {
+      const statusOf: Site['statusOf'] = (_, __, client) => (client.startsWith('limited') ? status : 200);
+      for (const hasProbes of [true, false])
+        expect(play({ ...site, statusOf, clientOf, hasProbes, gapMs: 1, requests: 700 }).ejected).toEqual([]);
+    }
+  });
+
+  it.each([0.3, 0.6, 0.9])('but the first, in an overloaded pool that fails %f of its requests', (ratio) => {
+    const statusOf: Site['statusOf'] = (_, __, ___, chance) => (chance < ratio ? 503 : 200);
+    expect(play({ statusOf, backends: 6, requests: 3_000, gapMs: 1 }).ejected).toHaveLength(1);
   });
 
   it.each([0.01, 0.05, 0.3])('by chance, if all fail %f of their requests', (ratio) => {

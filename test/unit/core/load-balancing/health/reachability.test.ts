@@ -23,12 +23,14 @@ function pool(backends: readonly string[], maxEjectedRatio = 0.1, hasFallback = 
     maxEjectedRatio,
   };
   const outliers = new OutlierDetector(parameters, seededRandom(1));
-  outliers.reconfigure(parameters, backends, backends, hasFallback);
+  outliers.reconfigure(parameters, backends, backends, { hasFallback });
   const reachability = new Reachability(outliers);
   const out = (nowMs: number) =>
     backends.filter((id) => reachability.isSuspected(id, nowMs) || outliers.ejectedUntil(id, nowMs) !== null);
   return { outliers, reachability, out };
 }
+const dueAt = (reachability: Reachability, nowMs: number) =>
+  reachability.takeDueRetests(nowMs).map(({ backend }) => backend);
 const all = () => true;
 
 describe('a backend that has just failed to connect', () => {
@@ -91,7 +93,7 @@ describe('a backend that refuses connections', () => {
       else expect(detection).toMatchObject({ backend: id, cause: 'unreachable' });
     }
     expect(out(0)).toEqual(['a', 'b']);
-    expect([0, 999, 1_000, 1_001, 2_000].map((nowMs) => reachability.takeDueProbes(nowMs))).toEqual([
+    expect([0, 999, 1_000, 1_001, 2_000].map((nowMs) => dueAt(reachability, nowMs))).toEqual([
       [],
       [],
       ['a', 'b'],
@@ -99,14 +101,14 @@ describe('a backend that refuses connections', () => {
       ['a', 'b'],
     ]);
     reachability.recordReachable('a', 2_001);
-    expect([out(2_001), reachability.takeDueProbes(3_000)]).toEqual([['b'], ['b']]);
+    expect([out(2_001), dueAt(reachability, 3_000)]).toEqual([['b'], ['b']]);
   });
 
   it('is also checked if its failures ejected it before the first check', () => {
     const { outliers, reachability, out } = pool(['a', 'b']);
     for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', 0, all);
     expect([reachability.recordUnreachable('a', 1, all), out(1)]).toEqual([null, ['a']]);
-    expect(reachability.takeDueProbes(1_001)).toEqual(['a']);
+    expect(dueAt(reachability, 1_001)).toEqual(['a']);
     reachability.recordReachable('a', 1_002);
     expect(out(1_002)).toEqual([]);
   });
@@ -114,10 +116,65 @@ describe('a backend that refuses connections', () => {
   it('is no longer checked after its ejection has ended or it has left the pool', () => {
     const { reachability } = pool(['a', 'b', 'c']);
     reachability.recordUnreachable('a', 0, all);
-    expect(reachability.takeDueProbes(40_000)).toEqual([]);
+    expect(dueAt(reachability, 40_000)).toEqual([]);
     reachability.recordUnreachable('b', 40_000, all);
     reachability.keepOnly(['a', 'c']);
-    expect(reachability.takeDueProbes(42_000)).toEqual([]);
+    expect(dueAt(reachability, 42_000)).toEqual([]);
+  });
+});
+
+describe('a pool without a backend', () => {
+  const fail = (outliers: OutlierDetector, nowMs: number, times = 1) => {
+    for (let i = 0; i < times; i++) outliers.record('a', 'gateway-error', nowMs, all);
+  };
+
+  it('retests those that are out at once, and then every second', () => {
+    const { outliers, reachability } = pool(['a', 'b', 'c'], 0.1, true);
+    fail(outliers, 0, 5);
+    reachability.recordUnreachable('b', 0, all);
+    expect(dueAt(reachability, 1)).toEqual([]);
+    const due = [1, 2, 1_001].map((nowMs) => {
+      for (const id of 'abc') reachability.retestNow(id, nowMs);
+      return reachability.takeDueRetests(nowMs).map(({ backend, by }) => `${backend} ${by}`);
+    });
+    expect(due).toEqual([['b connection', 'a request'], [], ['b connection', 'a request']]);
+  });
+
+  it('does not take an open port or a passed probe for the end of errors', () => {
+    const { outliers, reachability, out } = pool(['a'], 0.1, true);
+    fail(outliers, 0, 5);
+    reachability.retestNow('a', 0);
+    reachability.recordReachable('a', 1);
+    expect(out(1)).toEqual(['a']);
+    reachability.recordRetestPassed('a', 2);
+    expect(out(2)).toEqual([]);
+  });
+
+  it('resumes the ejection at the first failure after a retest, and retests later each time', () => {
+    const { outliers, reachability, out } = pool(['a'], 0.1, true);
+    fail(outliers, 0, 5);
+    const until = outliers.ejectedUntil('a', 0);
+    const retestedAt: number[] = [];
+    for (let nowMs = 0; nowMs < 20_000; nowMs += 500) {
+      reachability.retestNow('a', nowMs);
+      if (dueAt(reachability, nowMs).length === 0) continue;
+      retestedAt.push(nowMs);
+      reachability.recordRetestPassed('a', nowMs);
+      fail(outliers, nowMs);
+      expect(outliers.ejectedUntil('a', nowMs)).toBe(until);
+    }
+    expect(retestedAt).toEqual([0, 1_500, 5_000, 12_500]);
+    reachability.recordRetestPassed('a', 20_000);
+    for (let i = 0; i < 3; i++) outliers.record('a', 'success', 20_000, all);
+    fail(outliers, 20_000);
+    expect([out(20_000), outliers.relapsesOf('a')]).toEqual([[], 0]);
+  });
+
+  it('retests a few at a time, each in its turn', () => {
+    const ids = [...'abcdef'];
+    const { reachability } = pool(ids, 0.1, true);
+    for (const id of ids) reachability.recordUnreachable(id, 0, all);
+    expect([1_000, 2_000].map((nowMs) => dueAt(reachability, nowMs).join(''))).toEqual(['abcd', 'efab']);
   });
 });
 

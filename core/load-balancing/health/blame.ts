@@ -1,0 +1,93 @@
+// Distinguishes a failing backend from a few broken URLs, and from one client, session or hash key that is turned away,
+// as nginx's `limit_req` does with 503. Otherwise one bot would have a whole pool ejected. A `span` is the end of the
+// pool's log, from the first attempt that counts against the backend. All functions take O(log).
+import { type AttemptKeys, isSuccess, type LoggedAttempt, MANY_PATHS, NEAR } from './attempt-log.ts';
+import type { Evidence } from './evidence.ts';
+
+export type Span = readonly LoggedAttempt[];
+
+function failuresOf(backend: string, span: Span): AttemptKeys[] {
+  return span.flatMap((one) => (one.backend === backend && !isSuccess(one) && one.keys) || []);
+}
+
+/** True if the failures span many paths, or a peer has since served a request that the backend failed. */
+export function isBeyondUrls({ backend, peers }: Evidence, span: Span): boolean {
+  if (new Set(failuresOf(backend, span).map(({ path }) => path)).size >= MANY_PATHS) return true;
+  const servedBy = new Map<number, string | null>();
+  for (const one of span) {
+    if (one.keys === null) continue;
+    const { request } = one.keys;
+    const known = servedBy.get(request);
+    if (isSuccess(one)) {
+      if (known !== undefined) servedBy.set(request, one.backend);
+    } else if (one.backend === (known ?? backend)) servedBy.set(request, null);
+  }
+  return [...servedBy.values()].some((other) => other !== null && peers.has(other));
+}
+
+/** True if the backend fails every endpoint that the pool has ever served, as that of an API with a single one. */
+export function failsEveryEndpoint({ backend, served }: Evidence, span: Span): boolean {
+  const failed = new Set(failuresOf(backend, span).map(({ endpoint }) => endpoint));
+  return served.endpoint.length > 0 && served.endpoint.every((endpoint) => failed.has(endpoint));
+}
+
+/**
+ * True if the latest attempt has failed for a URL or path that another backend has just failed too, and none has served.
+ * An outage must still reach a fallback pool, so with one, the pool must have served something else in between.
+ */
+export function isBrokenUrl({ attempts, hasFallback }: Evidence): boolean {
+  const recent = attempts.slice(-NEAR);
+  const last = recent.at(-1);
+  return (['request', 'path'] as const).some((key) => {
+    const alike = recent.filter(({ keys }) => keys !== null && keys[key] === last?.keys?.[key]);
+    const since = recent.slice(recent.indexOf(alike[0] as LoggedAttempt));
+    return (
+      !alike.some(isSuccess) &&
+      alike.some(({ backend }) => backend !== last?.backend) &&
+      (!hasFallback || since.some(isSuccess))
+    );
+  });
+}
+
+/**
+ * True if the failures are those of one session or hash key. That needs a sign of other users, because all clients
+ * have the same address, and so the same default key, behind a proxy that is not trusted.
+ */
+export function isOnePin({ backend, served, probes }: Evidence, span: Span): boolean {
+  const pin = soleSender(backend, span, 'pin');
+  if (pin === null) return false;
+  if (served.pin.some((other) => other !== pin)) return true;
+  return probes === 'pass' && soleSender(backend, span, 'client') !== null;
+}
+
+/** True if the failures are those of one client, which fares no better elsewhere, while the pool works for others. */
+export function isOneClient(evidence: Evidence, span: Span, sinceMs: number): boolean {
+  const { backend, attempts, served, probes, poolSize } = evidence;
+  const client = soleSender(backend, span, 'client');
+  if (client === null) return false;
+  const isElsewhere = (one: LoggedAttempt) => one.backend !== backend && one.keys?.client === client;
+  const servesOthers = served.client.some((other) => other !== client);
+  const failsEverywhere =
+    poolSize === 1 || attempts.some((one) => isElsewhere(one) && !isSuccess(one) && one.at >= sinceMs);
+  if (failsEverywhere) return servesOthers || probes === 'pass';
+  return servesOthers && !span.some((one) => isElsewhere(one) && isSuccess(one));
+}
+
+/**
+ * The sender without whose failures the backend's failure ratio would be less than half as high, or null. So a stray
+ * failure of somebody else does not turn one sender's failures into the backend's.
+ */
+function soleSender(backend: string, span: Span, key: 'client' | 'pin'): number | null {
+  const failures = failuresOf(backend, span);
+  const counts = new Map<number, number>();
+  let [sender, most] = [null as number | null, 0];
+  for (const { [key]: value } of failures) {
+    if (value === null) continue;
+    const count = (counts.get(value) ?? 0) + 1;
+    counts.set(value, count);
+    if (count > most) [sender, most] = [value, count];
+  }
+  const attempts = span.filter((one) => one.backend === backend).length;
+  const others = failures.length - most;
+  return others === 0 || others / (attempts - most) < failures.length / attempts / 2 ? sender : null;
+}

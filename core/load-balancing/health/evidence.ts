@@ -1,0 +1,63 @@
+// All that the decision to eject a backend depends on (judge-backend.ts).
+import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
+import type { LoggedAttempt, Served } from './attempt-log.ts';
+
+export interface OutlierParameters {
+  /** Failures in a row; 0 = off. */
+  readonly consecutiveGatewayErrors: number;
+  readonly consecutiveLocalErrors: number;
+  /** Share of a backend's requests in an interval, 0–1; 0 = off. */
+  readonly failureRatio: number;
+  /** Standard deviations below the mean success rate; 0 = backends are not compared at all. */
+  readonly deviation: number;
+  /** Fewest requests to a backend in an interval for its ratio or rate to count. */
+  readonly minRequests: number;
+  readonly intervalMs: number;
+  readonly baseEjectionMs: number;
+  readonly maxEjectionMs: number;
+  /**
+   * Share of the pool, 0–1. One backend may always be ejected unless this is 0; all may if there is a fallback pool.
+   * Default: a tenth, and any further backend that is far worse than those that remain.
+   */
+  readonly maxEjectedRatio?: number | undefined;
+}
+
+/**
+ * A backend's counts since its last ejection. Errors of the connection and of the response are counted separately, so
+ * that an occasional 503 does not save a backend that refuses connections, or the other way round.
+ */
+export interface Tally {
+  /** In a row. */
+  gatewayErrors: number;
+  localErrors: number;
+  errors: number;
+  /** In the current interval. */
+  requests: number;
+  failures: number;
+}
+
+/** Why the backend is judged. */
+export type Occasion =
+  | { readonly type: Exclude<AttemptOutcome, 'success' | 'edge-error'> }
+  /** An interval has ended, in which its success rate was below the pool's by more than `deviation`. */
+  | { readonly type: 'low-success-rate' }
+  /** Requests have been waiting for it for seconds, and it has responded to none since that time; epoch ms. */
+  | { readonly type: 'silence'; readonly since: number };
+
+export interface Evidence {
+  readonly backend: string;
+  readonly occasion: Occasion;
+  readonly tally: Readonly<Tally>;
+  /** Of the whole pool, the oldest first. Empty in a simulation whose requests are all alike. */
+  readonly attempts: readonly LoggedAttempt[];
+  readonly served: Served;
+  /** The other backends that can take its requests. */
+  readonly peers: ReadonlySet<string>;
+  /** The backends in rotation, and how many of them are ejected. */
+  readonly poolSize: number;
+  readonly ejected: number;
+  readonly hasFallback: boolean;
+  /** The result of its active health checks. */
+  readonly probes: 'none' | 'pass' | 'fail';
+  readonly nowMs: number;
+}

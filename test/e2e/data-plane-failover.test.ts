@@ -1,0 +1,409 @@
+// What visitors get while backends restart, fail or freeze, and afterwards. Ejections, timeouts and the interval of probes
+// last an hour here, so that nothing passes by waiting for them.
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
+import { closedUrl } from '../support/closed-url.ts';
+import { onlyIf } from '../support/only-if.ts';
+import { defaultWorld, type Product, startProduct } from '../support/product.ts';
+import { openRaw } from '../support/raw-http.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
+import { type EdgeRequest, requestEdge } from './request-edge.ts';
+
+type Pool = NonNullable<ConfigDocument['pools']>[string];
+type Route = NonNullable<ConfigDocument['routes']>[number];
+
+const HOUR_MS = 3_600_000;
+const outlier = { baseEjectionMs: HOUR_MS, maxEjectionMs: HOUR_MS };
+const health = { path: '/up', intervalMs: HOUR_MS, timeoutMs: 60_000 };
+const PATIENT = { outlier, timeouts: { totalMs: HOUR_MS }, retry: { waitMs: HOUR_MS } };
+const PAGES = ['news', 'about', 'cart', 'search', 'account', 'help', 'shop'];
+const POST = { method: 'POST', body: 'item=1' };
+const closed = await closedUrl();
+const dead = (count: number) => Array.from({ length: count }, (_, n) => ({ id: `dead${n}`, url: closed }));
+
+let product: Product;
+let running: RunningOrigin[] = [];
+let sites = 0;
+let visits = 0;
+
+beforeAll(async () => {
+  const config = { shards: { count: 1, replicas: 1 } } as const;
+  product = await startProduct({ config, env: { ROUNDEL_AFFINITY_SECRET: 's'.repeat(40) } });
+});
+afterEach(async () => {
+  await Promise.all(running.map(stop));
+  sites++;
+});
+afterAll(() => product?.stop());
+
+/** An application whose pages are its name. With another's port, it is that one after a restart. */
+async function app({ name, port = 0 }: { name: string; port?: number }): Promise<RunningOrigin> {
+  const origin = await startOrigin({ name, port, scripts: [{ on: '/p/*', answer: `200\n\n${name}` }] });
+  running.push(origin);
+  return origin;
+}
+const apps = () => Promise.all([app({ name: 'a' }), app({ name: 'b' }), app({ name: 'sorry' })]);
+
+function stop(origin: RunningOrigin) {
+  running = running.filter((other) => other !== origin);
+  return origin.stop();
+}
+
+function answer(origin: RunningOrigin, status: number, on = '* /p/*', headers = ''): void {
+  origin.reset();
+  origin.script({ on, answer: `${status}${headers}\n\n${origin.name}` });
+}
+
+const backends = (...origins: RunningOrigin[]) => origins.map(({ name, url }) => ({ id: name, url }));
+/** Each test has pools of its own, because what is known of a pool outlives a version. */
+const web = () => `web${sites}`;
+const second = () => `second${sites}`;
+
+async function serve(pool: Pool, secondPool: Pool = {}, route: Partial<Route> = {}): Promise<void> {
+  const pools = { [web()]: { ...PATIENT, ...pool }, [second()]: { ...PATIENT, ...secondPool } };
+  await product.configure({ pools, routes: [{ id: web(), pool: web(), ...route }] });
+  for (const [name, { health: isProbed }] of Object.entries(pools))
+    if (isProbed)
+      await waitUntil(async () => Object.values(await stateOf(name)).every(({ epoch }) => epoch > 0));
+}
+
+const stateOf = async (pool = web()) => (await product.api.health()).pools[pool]?.backends ?? {};
+const ejected = async (pool = web()) =>
+  Object.entries(await stateOf(pool)).flatMap(([id, { ejectedUntil }]) => (ejectedUntil === null ? [] : id));
+
+function request({ headers, ...more }: EdgeRequest = {}) {
+  const path = `/p/${PAGES[++visits % PAGES.length]}`;
+  return requestEdge(product.url, 'site.test', {
+    path,
+    ...more,
+    headers: { 'user-agent': `v${visits}`, ...headers },
+  });
+}
+
+/** Who has served a new visitor, or else the status. */
+async function visit(options?: EdgeRequest): Promise<string | number> {
+  const { status, body } = await request(options);
+  return status === 200 ? body.toString() : status;
+}
+
+async function inTurn(count: number, options?: EdgeRequest) {
+  const results = [];
+  for (let i = 0; i < count; i++) results.push(await visit(options));
+  return results;
+}
+const atOnce = (count: number, options?: EdgeRequest) =>
+  Promise.all(Array.from({ length: count }, () => visit(options)));
+const untilServedBy = (name: string, options?: EdgeRequest) =>
+  waitUntil(async () => (await visit(options)) === name);
+const received = (origin: RunningOrigin, on = '* /p/*') => origin.ledger.entries({ on }).length;
+
+const untilRefused = (pool = web()) =>
+  waitUntil(async () =>
+    (await product.api.events({})).events.some(
+      ({ type, subject }) => type === 'origin-unreachable' && subject.startsWith(`${pool}/`),
+    ),
+  );
+
+describe('a request that has reached nobody', () => {
+  it.each([{}, POST])('goes to every other backend, and then to the fallback pool: %j', async (options) => {
+    const [a, , sorry] = await apps();
+    const retry = { waitMs: 0 };
+    await serve({ backends: [...dead(4), { id: 'a', url: a.url, priority: 1 }], retry });
+    expect(await visit(options)).toBe('a');
+    sites++;
+    await serve({ backends: dead(4), retry, fallbackPool: second() }, { backends: backends(sorry) });
+    expect(await visit(options)).toBe('sorry');
+  });
+
+  it.each<[string, Pool]>([
+    ['without probes', {}],
+    ['with probes', { health }],
+    ['with probes and no panic mode', { health, panic: { threshold: 0 } }],
+    ['with hedging and passHost', { hedge: { enabled: true, afterMs: 60_000 }, passHost: true }],
+  ])('waits for a restart, and arrives once: %s', async (_, more) => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), ...more });
+    await inTurn(2);
+    await Promise.all([stop(a), stop(b)]);
+    const waiting = Promise.all([atOnce(5), atOnce(5, POST), visit({ ...POST, body: 'x'.repeat(200_000) })]);
+    await untilRefused();
+    const back = await app(b);
+    expect(new Set((await waiting).flat())).toEqual(new Set('b'));
+    expect(received(back, 'POST /p/*')).toBe(6);
+  });
+
+  it.each([
+    [{}, 'b'],
+    [{ response: { exposeBackend: true } }, 'a'],
+  ])('follows a change of the pool only if the routes stay the same: %j', async (route, name) => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a) });
+    await stop(a);
+    const waiting = visit(POST);
+    await untilRefused();
+    await serve({ backends: backends(b) }, {}, route);
+    await untilServedBy('b');
+    await outlast(500);
+    await app(a);
+    expect(await waiting).toBe(name);
+  });
+
+  it('returns from a dead fallback pool to its own', async () => {
+    const [a] = await apps();
+    await serve({ backends: backends(a), fallbackPool: second() }, { backends: dead(1) });
+    await stop(a);
+    const waiting = atOnce(3, POST);
+    await untilRefused(second());
+    await app(a);
+    expect(await waiting).toEqual([...'aaa']);
+  });
+
+  it.each<Pool>([
+    { retry: { waitMs: HOUR_MS, attemptsMax: 1 } },
+    { retry: { waitMs: HOUR_MS, on: [] } },
+    { retry: { waitMs: 0 } },
+    { retry: { waitMs: 300 } },
+    { timeouts: { totalMs: 1_000 } },
+    { circuitBreaker: { enabled: true, minRequests: 1, openMs: HOUR_MS } },
+    { backends: [{ id: 'off', url: closed, state: 'disabled' }] },
+  ])('fails in time with %j', async (more) => {
+    await serve({ backends: dead(2), ...more });
+    for (const options of [{}, POST]) expect(await visit(options)).toBeGreaterThanOrEqual(502);
+  });
+
+  it('stops waiting once the outage is long', async () => {
+    await serve({ backends: dead(1), retry: { waitMs: 2_000 } });
+    const hasWaited = async () => {
+      const startedAt = performance.now();
+      expect(await visit()).toBe(502);
+      return performance.now() - startedAt > 1_900;
+    };
+    expect(await hasWaited()).toBe(true);
+    await waitUntil(async () => !(await hasWaited()));
+  });
+
+  it('gets a stale copy instead of waiting', async () => {
+    const [a] = await apps();
+    answer(a, 200, '/p/*', '\nCache-Control: max-age=1, stale-if-error=3600');
+    await serve({ backends: backends(a) }, {}, { cache: { enabled: true } });
+    const page = { path: '/p/stale' };
+    await waitUntil(async () => /\bhit\b/.test(String((await request(page)).headers['cache-status'])));
+    await stop(a);
+    await waitUntil(async () => /stale-if-error/.test(String((await request(page)).headers['cache-status'])));
+  });
+
+  it(
+    'is not sent once its client has left',
+    onlyIf(defaultWorld === 'plain', 'the emulator hides a reset'),
+    async () => {
+      const [a] = await apps();
+      await serve({ backends: backends(a) });
+      await stop(a);
+      const client = await openRaw(product.url);
+      client.send('GET /p/left HTTP/1.1\r\nHost: site.test\r\n\r\n');
+      await untilRefused();
+      client.reset();
+      const stays = visit({ path: '/p/stays' });
+      await stateOf();
+      const back = await app(a);
+      await stays;
+      await outlast(500);
+      expect(back.ledger.requestLines({ on: '/p/*' })).toEqual(['GET /p/stays']);
+    },
+  );
+});
+
+it.each([false, true])(
+  'lets a request crash only `attemptsMax` backends, with passHost %s',
+  async (passHost) => {
+    const all = await apps();
+    await serve({ backends: backends(...all), passHost, strategy: { type: 'first-available' } });
+    await visit();
+    for (const origin of all) origin.hold({ on: '/fatal' });
+    const pending = visit({ path: '/fatal' });
+    for (const origin of all.slice(0, 2)) {
+      await waitUntil(() => received(origin, '/fatal') === 1);
+      await stop(origin);
+    }
+    expect([await pending, received(all[2], '/fatal')]).toEqual([502, 0]);
+  },
+);
+
+describe.each<[string, Pool]>([
+  ['with probes', { health }],
+  ['without probes', {}],
+])('a pool %s whose fallback serves', (_, more) => {
+  it.each([500, 503])(
+    'is retested after status %i, at no cost to visitors, until it is back',
+    async (status) => {
+      const [a, b, sorry] = await apps();
+      await serve(
+        { backends: backends(a, b), fallbackPool: second(), ...more },
+        { backends: backends(sorry) },
+      );
+      for (const origin of [a, b]) answer(origin, status);
+      await untilServedBy('sorry', { headers: { cookie: 'session=1', authorization: 'Basic eDp5' } });
+      const before = received(a);
+      const results = new Set();
+      await waitUntil(async () => results.add(await visit()) && received(a) > before + 1);
+      expect(results).toEqual(new Set(['sorry']));
+      const hasCredentials = a.ledger
+        .entries({ on: '/p/*' })
+        .map(({ fields }) => /session|Basic/.test(String(fields)));
+      expect([hasCredentials[0], hasCredentials.at(-1)]).toEqual([true, false]);
+      for (const origin of [a, b]) {
+        answer(origin, 200);
+        await untilServedBy(origin.name);
+      }
+    },
+  );
+
+  it('is back after a restart, though the maintenance page is a hit', async () => {
+    const [a, b, sorry] = await apps();
+    answer(sorry, 200, '/p/*', '\nCache-Control: max-age=3600');
+    const pool = { backends: backends(a, b), fallbackPool: second(), ...more };
+    await serve(pool, { backends: backends(sorry) }, { cache: { enabled: true } });
+    await Promise.all([stop(a), stop(b)]);
+    const page = { path: '/p/home' };
+    await waitUntil(async () => /\bhit\b/.test(String((await request(page)).headers['cache-status'])));
+    await app(b);
+    await untilServedBy('b', page);
+  });
+});
+
+describe('an ejection ends', () => {
+  async function withEjectedBackend() {
+    const [a, b, c] = await apps();
+    await serve({ backends: backends(a, b) });
+    answer(a, 503);
+    await inTurn(12);
+    answer(a, 200);
+    expect(await inTurn(4)).toEqual([...'bbbb']);
+    return { a, b, c };
+  }
+
+  it('when the last other backend fails too', async () => {
+    answer((await withEjectedBackend()).b, 500);
+    await untilServedBy('a');
+  });
+
+  it('with a new URL', async () => {
+    const { b, c } = await withEjectedBackend();
+    await serve({ backends: [{ id: 'a', url: c.url }, ...backends(b)] });
+    expect(await inTurn(2)).toContain(c.name);
+  });
+
+  it('in an auth pool whose other backend stops', async () => {
+    const [x, y, site] = await apps();
+    const forwardAuth = { pool: second(), path: '/verify' };
+    await serve({ backends: backends(site) }, { backends: backends(x, y), health }, { forwardAuth });
+    answer(x, 503, '/verify');
+    await inTurn(12);
+    expect(await ejected(second())).toEqual([x.name]);
+    answer(x, 200, '/verify');
+    await stop(y);
+    expect(new Set(await atOnce(5))).toEqual(new Set([site.name]));
+  });
+});
+
+describe('beside an alternative', () => {
+  it('a primary that answers 500 gives way to its standby', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: [...backends(a), { id: 'b', url: b.url, priority: 1 }], health });
+    answer(a, 500);
+    expect(await inTurn(10)).toEqual([...Array(8).fill(500), 'b', 'b']);
+  });
+
+  it.each<[string, Pool]>([
+    ['session', { affinity: { type: 'cookie' } }],
+    ['hash key', { strategy: { type: 'consistent-hash', key: ['header:X-Tenant'] } }],
+  ])('the failures of one %s eject nothing, and those of two do', async (_, more) => {
+    const [a, b] = await apps();
+    // A retry shows that the other backend serves the same client, which would otherwise be evidence enough.
+    const retries = { retry: { statuses: [503] }, retryBudget: { min: 100 } };
+    await serve({ backends: backends(a, b), health, ...retries, ...more });
+    const users: EdgeRequest[] = [];
+    for (let n = 0; users.length < 2; n++) {
+      const headers = { 'user-agent': `user${n}`, 'x-tenant': `t${n}` };
+      const response = await request({ headers });
+      const cookie = response.headers['set-cookie']?.[0]?.split(';')[0] ?? '';
+      if (response.body.toString() === 'a') users.push({ headers: { ...headers, cookie } });
+    }
+    answer(a, 503);
+    await inTurn(12, users[0]);
+    expect([received(a), await ejected()]).toEqual([12, []]);
+    await inTurn(1, users[1]);
+    expect(await ejected()).toEqual(['a']);
+  });
+
+  it('a backend that answers 404 is probed, and leaves only if its probe gets that too', async () => {
+    const [a, b] = await apps();
+    const lenient = { ...health, fall: 100, expect: { status: ['200-499'] }, detectMissing: true };
+    await serve({ backends: backends(a, b), health: lenient });
+    answer(a, 404);
+    await waitUntil(async () => (await visit()) && received(a, '/up') > 1);
+    expect(await inTurn(2)).toContain(404);
+    answer(a, 404, '*');
+    await waitUntil(async () => !(await inTurn(2)).includes(404));
+    expect((await stateOf()).a?.reason).toMatch(/^status 404/);
+  });
+
+  it('missing files are looked for beyond the default budget, but within a given one', async () => {
+    const [a, b] = await apps();
+    answer(a, 404);
+    const pool = {
+      backends: backends(a, b),
+      strategy: { type: 'first-available' as const },
+      retry: { statuses: [404] },
+    };
+    const found = async () => (await atOnce(20)).filter((result) => result === 'b').length;
+    await serve(pool);
+    expect(await found()).toBe(20);
+    await serve({ ...pool, retryBudget: { ratio: 0, windowMs: HOUR_MS } });
+    expect(await found()).toBe(3);
+  });
+});
+
+describe('a frozen backend', () => {
+  const impatient = { ...health, timeoutMs: 3_000 };
+  const strategy = { type: 'first-available' } as const;
+
+  it('loses its safe requests to a standby when a probe times out, and keeps the others', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), strategy, health: { ...impatient, fall: 100 } });
+    const thaw = a.hold();
+    const unsafe = Promise.all([visit(POST), visit({ ...POST, method: 'PUT' })]);
+    await waitUntil(() => received(a) === 2);
+    expect(new Set(await atOnce(12))).toEqual(new Set('b'));
+    thaw();
+    expect([await unsafe, received(b)]).toEqual([[...'aa'], 12]);
+  });
+
+  it('loses them to the fallback pool', async () => {
+    const [a, , sorry] = await apps();
+    const pool = { backends: backends(a), health: { ...impatient, fall: 1 }, fallbackPool: second() };
+    await serve(pool, { backends: backends(sorry) });
+    a.hold();
+    expect(await visit()).toBe('sorry');
+  });
+
+  it('is found without probes, by the requests that its peer serves meanwhile', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), retryBudget: { min: 10_000 } });
+    a.hold();
+    const pending: Promise<string | number>[] = [];
+    await waitUntil(async () => pending.push(visit()) && (await ejected()).includes('a'), { pollMs: 50 });
+    expect(new Set(await Promise.all(pending))).toEqual(new Set('b'));
+  });
+
+  it('is not one that passes its probe while a request is slow', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), strategy, health });
+    const [release, probes] = [a.hold({ on: '/p/*' }), received(a, '/up')];
+    const pending = visit();
+    await waitUntil(() => received(a, '/up') > probes + 1);
+    release();
+    expect([await pending, received(b)]).toEqual(['a', 0]);
+  });
+});

@@ -1,0 +1,36 @@
+// How the requests that wait for a restarting backend share their attempts.
+import { expect, it } from 'vitest';
+import { Downtime } from '../../../../../core/load-balancing/attempts/downtime.ts';
+
+/** When requests that poll every 50 ms try a backend, which accepts connections again at `backAt`. */
+function trials(backAt: number): number[] {
+  const downtime = new Downtime();
+  downtime.recordFailure(0);
+  const times: number[] = [];
+  for (let nowMs = 0; nowMs <= 850; nowMs += 50) {
+    if (!downtime.isWorthTrying(nowMs)) continue;
+    times.push(nowMs);
+    downtime.recordTrial(nowMs);
+    if (nowMs < backAt) downtime.recordFailure(nowMs);
+  }
+  return times;
+}
+
+it('tries a backend that is down four times a second', () => {
+  expect(trials(Infinity)).toEqual([250, 500, 750]);
+});
+
+it('holds nobody back for a trial that is slow', () => {
+  expect(trials(400)).toEqual([250, 500, 750, 800, 850]);
+});
+
+it('counts from the first failure, until a response or a long pause', () => {
+  const downtime = new Downtime();
+  const sinceAfterFailure = (nowMs: number) => {
+    downtime.recordFailure(nowMs);
+    return downtime.since(nowMs);
+  };
+  expect([5, 50_000, 100_000, 200_000].map(sinceAfterFailure)).toEqual([5, 5, 5, 200_000]);
+  downtime.recordResponse();
+  expect([downtime.since(200_000), downtime.isWorthTrying(200_000)]).toEqual([null, true]);
+});

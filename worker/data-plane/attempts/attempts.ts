@@ -1,0 +1,230 @@
+// The attempts of one request: what it has tried, and where it goes next. core/ decides whether another attempt follows
+// (retry-decision.ts). A refusal is a response by which a backend sheds load without processing the request.
+import { fieldValue } from '../../../core/http/fields.ts';
+import { isSafe } from '../../../core/http/methods.ts';
+import { retryAfterMs } from '../../../core/http/retry-after.ts';
+import type { NotRepeatable } from '../../../core/load-balancing/attempts/repeatable.ts';
+import {
+  type AttemptResult,
+  decideRetry,
+  failsOver,
+  NEVER_REFUSED,
+  type Retry,
+  type RetryFacts,
+} from '../../../core/load-balancing/attempts/retry-decision.ts';
+import { sleep } from '../../../runtime/waiting.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { cancelBody } from '../origin/first-bytes.ts';
+import { REPLAY_BYTES_MAX } from '../origin/streamed-body.ts';
+import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import { awaitBackend, type Destination, isLongOutage, reachableBackend } from './await-backend.ts';
+import { hedgeDelayMs, makeHedgedAttempt } from './hedge.ts';
+import { makeAttempt, type OriginAttempt, type OutboundRequest, recordAttempt } from './make-attempt.ts';
+import { acquirePermit, acquirePermitAfterRefusal, acquireRetryPermit, type Permit } from './permit.ts';
+import { reportFallback } from './pool-events.ts';
+import { canResend } from './repetition.ts';
+import { retestIfEmpty } from './retest.ts';
+
+/** The first pool's retry policy and budget hold for all attempts. */
+export class Attempts {
+  /** The pool that is being tried. */
+  pool: RuntimePool;
+  readonly #ctx: RequestContext;
+  readonly #firstPool: RuntimePool;
+  readonly #notRepeatableReason: NotRepeatable | null;
+  #outbound: OutboundRequest;
+  /** Indexes of the backends tried in `pool`, and how many of them before the last pause for refusals. */
+  #tried: number[] = [];
+  #triedBeforePause = 0;
+  /** The attempts that are not in `#tried`, since they went to another pool or came before a wait. */
+  #earlier = 0;
+  /** The attempts that do not count toward `attemptsMax`, since no backend has worked on them. */
+  #uncounted = 0;
+  #refused = NEVER_REFUSED;
+  /** When the wait for a backend ends; epoch ms. Null until it begins. */
+  #waitEndsAt: number | null;
+
+  constructor(
+    ctx: RequestContext,
+    pool: RuntimePool,
+    outbound: OutboundRequest,
+    notRepeatableReason: NotRepeatable | null,
+    mayWait: boolean,
+  ) {
+    this.pool = pool;
+    this.#ctx = ctx;
+    this.#firstPool = pool;
+    this.#outbound = outbound;
+    this.#notRepeatableReason = notRepeatableReason;
+    this.#waitEndsAt = mayWait ? null : 0;
+  }
+
+  get #sent(): number {
+    return this.#earlier + this.#tried.length - this.#uncounted;
+  }
+
+  send(permit: Permit): Promise<OriginAttempt | null> {
+    const { pool } = this;
+    const ctx = this.#ctx;
+    this.#tried.push(permit.index);
+    const kind = this.#earlier + this.#tried.length === 1 ? 'first' : 'retry';
+    const { hedge, retry } = this.#firstPool.config;
+    const isHedged = hedge.enabled && pool === this.#firstPool && !ctx.isUpgrade;
+    // A frozen backend may still carry out a PUT when it wakes up, after a later one.
+    const mayEscape = permit.panic === null && isSafe(ctx.method) && failsOver(retry);
+    if (this.#notRepeatableReason !== null || !(isHedged || mayEscape))
+      return makeAttempt(ctx, pool, permit, this.#outbound, kind, null);
+    return makeHedgedAttempt(ctx, pool, permit, this.#outbound, kind, this.#tried, {
+      delayMs: isHedged ? hedgeDelayMs(pool, ctx.edge.now()) : null,
+      attemptsLeft: retry.attemptsMax - this.#sent,
+      mayEscape,
+    });
+  }
+
+  /** Records `attempt`. Returns the permit for the next one and discards its response, or null if it is the last. */
+  async next(attempt: OriginAttempt, isRefused: boolean): Promise<Permit | null> {
+    const ctx = this.#ctx;
+    const { edge } = ctx;
+    const { pool } = this;
+    const { end } = attempt;
+    const nowMs = edge.now();
+    const result: AttemptResult = isRefused ? { type: 'refused' } : resultOf(attempt, nowMs);
+    // A refused request leaves a pool whose backends are healthy but busy, so all count as tried.
+    const fallBack = fallbackAfter(
+      edge,
+      ctx,
+      pool,
+      isRefused ? [...pool.backends.keys()] : this.#tried,
+      nowMs,
+    );
+    const isUnreachable = end.type === 'failed' && end.reach !== undefined;
+    if (isRefused || (isUnreachable && this.#isFree(attempt, fallBack, nowMs))) this.#uncounted++;
+    if (isUnreachable || (!isRefused && fallBack !== null)) retestIfEmpty(ctx, pool);
+    const facts = this.#factsAfter(attempt, fallBack !== null, nowMs);
+    let step = decideRetry(facts, result, edge.random);
+    let permit: Permit | null = null;
+    if (step.type === 'retry' && step.to === 'other') {
+      permit = acquirePermitAfterRefusal(ctx, pool, this.#tried.slice(this.#triedBeforePause), nowMs);
+      if (permit === null) step = decideRetry({ ...facts, mayHaveOther: false }, result, edge.random);
+    }
+    if (step.type === 'last') {
+      recordAttempt(ctx, attempt, step);
+      return null;
+    }
+    if (step.usesBudget) this.#firstPool.state.retryBudget.tryAcquire(nowMs);
+    if (step.to === 'any') this.#triedBeforePause = this.#tried.length;
+    this.#refused = step.refused;
+    // The permit is released during the backoff. The response is kept, because it may still be the final one.
+    if (end.type === 'responded') end.done();
+    if (step.waitMs > 0) await sleep(step.waitMs);
+    permit ??= isUnreachable ? await this.#failOver() : this.#permitFor(step, fallBack);
+    if (permit === null) {
+      recordAttempt(ctx, attempt, { type: 'last', because: 'no-backend' });
+      return null;
+    }
+    const waitMs = isUnreachable ? edge.now() - nowMs : step.waitMs;
+    recordAttempt(ctx, attempt, { type: 'retry', because: step.because, waitMs });
+    if (end.type === 'responded') cancelBody(end.response, end.first);
+    return permit;
+  }
+
+  /** Waits for a backend of the route's own pool or of a fallback, whichever returns first. */
+  async wait(): Promise<Permit | null> {
+    const ctx = this.#ctx;
+    const { edge, snapshot, route } = ctx;
+    const { body, deadlineAt } = this.#outbound;
+    const own = ctx.isAuthRequest ? null : edge.pools.get(snapshot, ctx.splitPool ?? route.pool ?? '');
+    const home = own ?? this.#firstPool;
+    const { retry } = home.config;
+    this.#waitEndsAt ??= failsOver(retry) ? Math.min(edge.now() + retry.waitMs, deadlineAt) : 0;
+    const bodyBytes = body === null ? 0 : body instanceof ArrayBuffer ? body.byteLength : REPLAY_BYTES_MAX;
+    const found = await awaitBackend(ctx, home, this.#waitEndsAt, bodyBytes);
+    return found && this.#enter(found);
+  }
+
+  /**
+   * Whether an attempt at an unreachable backend is free. The request itself may have crashed a backend that was up, and
+   * must not crash them all. In a long outage, trying every backend would only delay the error.
+   */
+  #isFree(
+    { end, backend, startedAt }: OriginAttempt,
+    fallBack: FallbackRoute | null,
+    nowMs: number,
+  ): boolean {
+    const { retry } = this.#firstPool.config;
+    // Unless it was asked for proof, a transport may have tried an idle connection before the one that did not open.
+    const isUnsent =
+      end.type === 'failed' && end.reach === 'unsent' && (this.#outbound.isOnce || end.status !== undefined);
+    const wasDown = (backend.state.downtime.since(nowMs) ?? startedAt) < startedAt;
+    if (!failsOver(retry) || !(isUnsent || wasDown)) return false;
+    return fallBack !== null || !isLongOutage(this.#ctx, this.pool, retry.waitMs, nowMs);
+  }
+
+  #factsAfter({ end, backend }: OriginAttempt, hasFallback: boolean, nowMs: number): RetryFacts {
+    const { config, state } = this.#firstPool;
+    const failure = end.type === 'failed' ? end : null;
+    const isExempt =
+      end.type === 'responded' && config.retryBudget.exemptStatuses?.includes(end.response.status);
+    return {
+      policy: config.retry,
+      sent: this.#sent,
+      notRepeatable: this.#notRepeatableReason,
+      isUnsent: failure?.reach === 'unsent' && canResend(this.#outbound.body),
+      isOutsideBudget: isExempt || failure?.reach !== undefined || failure?.isPassedOver === true,
+      budgetLeft: state.retryBudget.remaining(nowMs),
+      refusalPolicy: this.pool.config.refusals,
+      refused: this.#refused,
+      mayHaveOther: true,
+      hasFallback,
+      latencyMs: backend.state.meter.latencyMs(nowMs),
+      leftMs: this.#outbound.deadlineAt - nowMs,
+    };
+  }
+
+  async #failOver(): Promise<Permit | null> {
+    // Further backends may be down too, and only a transport that proves it keeps those attempts free.
+    this.#outbound = { ...this.#outbound, isOnce: true };
+    const found = reachableBackend(this.#ctx, this.pool, this.#tried, this.#ctx.edge.now());
+    if (found === null) return this.wait();
+    return found.pool === this.pool ? found.permit : this.#enter(found);
+  }
+
+  #permitFor({ to }: Retry, fallBack: FallbackRoute | null): Permit | null {
+    const ctx = this.#ctx;
+    const nowMs = ctx.edge.now();
+    if (to === 'untried') return acquireRetryPermit(ctx, this.pool, this.#tried, nowMs);
+    const pool = to === 'fallback' && fallBack !== null ? fallBack.pool : this.pool;
+    const permit = acquirePermit(ctx, pool, [], nowMs);
+    if (permit.type !== 'backend') return null;
+    return pool === this.pool ? permit : this.#enter({ permit, pool, fallBack });
+  }
+
+  /** Starts over in a pool. */
+  #enter({ permit, pool, fallBack }: Destination): Permit {
+    const ctx = this.#ctx;
+    if (fallBack !== null) {
+      reportFallback(ctx, fallBack);
+      // The client keeps the cookie that leads back to the first pool.
+      ctx.affinity = null;
+    }
+    if (pool.name !== this.pool.name) pool.state.retryBudget.recordRequest(permit.acquiredAt);
+    this.pool = pool;
+    ctx.state.pool = pool.name;
+    this.#earlier += this.#tried.length;
+    this.#tried = [];
+    this.#triedBeforePause = 0;
+    return permit;
+  }
+}
+
+function resultOf({ end }: OriginAttempt, nowMs: number): AttemptResult {
+  if (end.type === 'failed') {
+    // Cloudflare reports some failures with a 403 or 404, which would otherwise count as successful responses.
+    const isServerError = end.status !== undefined && end.status >= 500;
+    return isServerError ? { type: 'responded', status: end.status, retryAfterMs: null } : end;
+  }
+  const { status, fields } = end.response;
+  const retryAfter = retryAfterMs(fieldValue(fields, 'retry-after'), nowMs);
+  return { type: 'responded', status, retryAfterMs: retryAfter, isOwn: true };
+}

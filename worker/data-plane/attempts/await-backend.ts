@@ -1,0 +1,102 @@
+// Lets a request that has reached no backend wait for one to return (core/load-balancing/attempts/downtime.ts). It
+// polls the isolate's state with its own timer, since a promise that another request resolves can hang.
+import { longOutageAt } from '../../../core/load-balancing/attempts/downtime.ts';
+import { sleep } from '../../../runtime/waiting.ts';
+import { downSince } from '../../isolate/backend-condition.ts';
+import { withLatestBackends } from '../../isolate/edge-snapshot.ts';
+import type { RuntimePool } from '../../isolate/runtime-pool.ts';
+import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
+import { clientAffinity } from '../pools/client-affinity.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import { acquirePermit, type Permit } from './permit.ts';
+import { retestIfEmpty } from './retest.ts';
+
+/** For each pool of an isolate. */
+const WAITING_MAX = 2_000;
+/** About what a waiting request holds besides its body. */
+const REQUEST_BYTES = 8_192;
+/** Polling slows down as the crowd grows, which also spreads its arrival at a backend that has just started. */
+const POLL_MS = 50;
+const POLL_MS_PER_REQUEST = 0.25;
+
+export interface Destination {
+  readonly permit: Permit;
+  readonly pool: RuntimePool;
+  /** Null unless `pool` stands in for another. */
+  readonly fallBack: FallbackRoute | null;
+}
+
+/**
+ * A backend that is not among `tried` and has not just refused a connection: a healthy one, one of a fallback pool, or a
+ * last resort, in this order.
+ */
+export function reachableBackend(
+  ctx: RequestContext,
+  from: RuntimePool,
+  tried: readonly number[],
+  nowMs: number,
+): Destination | null {
+  const avoidedIn = (pool: RuntimePool) =>
+    pool.backends.flatMap(({ state }, index) =>
+      state.downtime.isWorthTrying(nowMs) && !(pool === from && tried.includes(index)) ? [] : index,
+    );
+  const route = fallbackAfter(ctx.edge, ctx, from, avoidedIn(from), nowMs);
+  for (const fallBack of route === null ? [null] : [route, null]) {
+    const pool = fallBack?.pool ?? from;
+    const permit = acquirePermit(ctx, pool, avoidedIn(pool), nowMs);
+    if (permit.type !== 'backend') continue;
+    permit.backend.state.downtime.recordTrial(nowMs);
+    return { permit, pool, fallBack };
+  }
+  return null;
+}
+
+/** True if every backend that could take the request has been down for longer than a restart takes. O(n). */
+export function isLongOutage(ctx: RequestContext, pool: RuntimePool, waitMs: number, nowMs: number): boolean {
+  const pinned = ctx.affinity?.pool === pool ? ctx.affinity.pinned : null;
+  const backends = pinned?.exclusive ? pool.backends.slice(pinned.index, pinned.index + 1) : pool.backends;
+  return backends.every(
+    (backend) => nowMs > longOutageAt(downSince(ctx.snapshot, pool, backend, nowMs), waitMs),
+  );
+}
+
+/** Null if no backend of the pool `home` or of its fallbacks has returned by `untilAt`, or the request may not wait. */
+export async function awaitBackend(
+  ctx: RequestContext,
+  home: RuntimePool,
+  untilAt: number,
+  bodyBytes: number,
+): Promise<Destination | null> {
+  const { edge, request } = ctx;
+  const { awaiting } = home.state;
+  const { waitMs } = home.config.retry;
+  let pool = home;
+  retestIfEmpty(ctx, pool);
+  const memory = edge.budget.open();
+  // The rest of the memory is for the requests that can be served.
+  if (awaiting.count(edge.now()) >= WAITING_MAX || memory.pressure !== 'none') return null;
+  if (!memory.resize(REQUEST_BYTES + bodyBytes)) return null;
+  const leave = awaiting.acquire(edge.now(), waitMs);
+  try {
+    while (edge.now() < untilAt && !isLongOutage(ctx, pool, waitMs, edge.now())) {
+      const pollMs = POLL_MS + POLL_MS_PER_REQUEST * awaiting.count(edge.now());
+      await sleep(Math.min(pollMs, untilAt - edge.now()));
+      if (request.signal.aborted) return null;
+      memory.renew();
+      ctx.snapshot = withLatestBackends(
+        ctx.snapshot,
+        await edge.snapshots.forRouting(request, ctx.executionCtx, edge.now()),
+      );
+      pool = edge.pools.get(ctx.snapshot, home.name) ?? pool;
+      if (ctx.affinity?.pool !== pool)
+        ctx.affinity = await clientAffinity(edge.affinitySigner, pool, ctx.received, edge.now());
+      retestIfEmpty(ctx, pool);
+      const found = reachableBackend(ctx, pool, [], edge.now());
+      if (found !== null) return found;
+    }
+    return null;
+  } finally {
+    leave();
+    memory.release();
+  }
+}
