@@ -61,11 +61,15 @@ export async function play(
     await settled;
     const lanes = (await Promise.all(starts)).flat();
     onStarted?.();
-    if (!isCold) await pause(leadInMs);
+    // The pings begin before the incident, because requests that an earlier stall has delayed would run into it.
+    if (!isCold) await pause(leadInMs / 2);
+    // The peers need far less CPU time, so Roundel stalls first.
+    const stalls = lanes
+      .filter(({ contender }) => contender.side !== 'peer')
+      .map(({ balancer }) => longestStall(balancer, end.signal));
+    if (!isCold) await pause(leadInMs / 2);
 
     const beganAt = isCold ? 0 : performance.now();
-    // Pings cost CPU time too. The first column has a cache and so the most work, and stalls first.
-    const stalls = lanes.slice(0, 1).map(({ balancer }) => longestStall(balancer, end.signal));
     let recoveredAt: number | undefined;
     await incident.play({
       ...site,
