@@ -178,6 +178,8 @@ describe('self-hosted', () => {
       const { respond } = a;
       a.respond = (_, response) => response.end('early');
       await (await beginUpload()).until('early');
+      // With `close`, the backend would reset the connection, which can destroy its response.
+      expect(a.requests.at(-1)?.headers.connection ?? 'keep-alive').toBe('keep-alive');
       a.respond = respond;
       await expectServedBy('a');
     });

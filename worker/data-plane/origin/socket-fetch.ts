@@ -105,12 +105,15 @@ export async function exchange(
 /** `onBroken`: the client's body ended early, and the origin would wait for the rest. */
 async function send(
   request: SocketRequest,
-  keepsAlive: boolean,
+  isPooled: boolean,
   writer: WritableStreamDefaultWriter<Uint8Array>,
   onBroken: () => void,
 ): Promise<void> {
   const { body, handshake } = request;
   const upgrade = handshake ? { upgrade: 'websocket' } : {};
+  // A backend that is told to close does so right after an early response, such as 401, and its reset can destroy that
+  // response (RFC 9112 §9.6). Otherwise it discards the rest of the body.
+  const keepsAlive = isPooled || (body !== null && !(body instanceof ArrayBuffer));
   const headFor = (length: RequestHead['body']) =>
     requestHeadBytes({ ...request, ...upgrade, keepsAlive, body: length });
   if (body === null) return writer.write(headFor(null));
