@@ -93,10 +93,15 @@ it('after an error from Cloudflare, another backend is tried, and a stored respo
   ]);
 });
 
-it('if Cloudflare refuses to fetch from an IP address, the request is repeated over a socket, and later ones use a socket at once', async () => {
+it('if Cloudflare refuses to fetch from an IP address, the request is repeated over a socket, and later ones use a socket at once', async (test) => {
+  // A self-hosted edge expects no such refusal.
+  const { url, stop } = await startProduct({ world: 'cloudflare', config: configFor(product.origins) });
+  test.onTestFinished(stop);
   origin(0).script({ times: 1, answer: ofPlatform(403, 'error code: 1003') });
   for (const path of ['/first', '/second']) {
-    expect((await send('fresh', { method: 'PUT', path, body: 'all of it' })).status).toBe(200);
+    expect((await requestEdge(url, 'fresh.test', { method: 'PUT', path, body: 'all of it' })).status).toBe(
+      200,
+    );
   }
   const entries = origin(0).ledger.entries();
   const isOfSocket = ({ fields }: (typeof entries)[number]) =>
