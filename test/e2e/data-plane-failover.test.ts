@@ -172,6 +172,33 @@ describe('a request that has reached nobody', () => {
     for (const options of [{}, POST]) expect(await visit(options)).toBeGreaterThanOrEqual(502);
   });
 
+  it('waits only while its body fits into memory', async () => {
+    const [a] = await apps();
+    await serve({ backends: backends(a), retry: { waitMs: HOUR_MS, bodyBytesMax: 1_000_000 } });
+    await stop(a);
+    const results: (string | number)[] = [];
+    const upload = { ...POST, body: Buffer.alloc(1_000_000) };
+    const all = Array.from({ length: 28 }, async () => results.push(await visit(upload)));
+    await waitUntil(() => results.length >= 3);
+    await app(a);
+    await Promise.all(all);
+    expect(results).toEqual([502, 502, 502, ...Array(25).fill('a')]);
+  });
+
+  it('is not timed out for the upload that nobody reads meanwhile', async () => {
+    const [a] = await apps();
+    await serve({ backends: backends(a), timeouts: { totalMs: HOUR_MS, idleMs: 3_000 } });
+    await stop(a);
+    const waiting = visit({ ...POST, body: ['in ', 'chunks'] });
+    await untilRefused();
+    await outlast(3_000);
+    const back = await app(a);
+    expect([await waiting, back.ledger.entries({ on: 'POST *' }).map(({ body }) => body)]).toEqual([
+      'a',
+      ['in chunks'],
+    ]);
+  });
+
   it('stops waiting once the outage is long', async () => {
     await serve({ backends: dead(1), retry: { waitMs: 2_000 } });
     const hasWaited = async () => {

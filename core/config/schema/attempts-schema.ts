@@ -79,7 +79,7 @@ export const retrySchema = z
       .default(65_536)
       .describe(
         'Request bodies up to this many bytes are buffered for retries. A larger one, or one of unknown ' +
-          'length, is sent only once.',
+          'length, is resent only if no backend has received it.',
       ),
     backoffMs: pauseMs
       .default(BACKOFF_DEFAULT.backoffMs)

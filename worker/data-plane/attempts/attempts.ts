@@ -15,7 +15,7 @@ import {
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { cancelBody } from '../origin/first-bytes.ts';
-import { REPLAY_BYTES_MAX } from '../origin/streamed-body.ts';
+import { heldBytesOf } from '../origin/streamed-body.ts';
 import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { awaitBackend, type Destination, isLongOutage, reachableBackend } from './await-backend.ts';
@@ -138,8 +138,7 @@ export class Attempts {
     const home = own ?? this.#firstPool;
     const { retry } = home.config;
     this.#waitEndsAt ??= failsOver(retry) ? Math.min(edge.now() + retry.waitMs, deadlineAt) : 0;
-    const bodyBytes = body === null ? 0 : body instanceof ArrayBuffer ? body.byteLength : REPLAY_BYTES_MAX;
-    const found = await awaitBackend(ctx, home, this.#waitEndsAt, bodyBytes);
+    const found = await awaitBackend(ctx, home, this.#waitEndsAt, heldBytesOf(body));
     return found && this.#enter(found);
   }
 

@@ -4,7 +4,7 @@
 import type { Release } from '../../../runtime/linger.ts';
 import { chunkReader } from '../../../runtime/read-stream.ts';
 import { fieldsOf } from '../request/headers.ts';
-import { bodyBytesOf, type OriginRequest } from './origin-message.ts';
+import { bodyBytesOf, type OriginBody, type OriginRequest } from './origin-message.ts';
 import type { BodyPieces } from './socket-fetch.ts';
 
 export interface UploadObserver {
@@ -22,7 +22,7 @@ export interface UploadObserver {
 }
 
 /** `fetch` reads a body before it has a connection, so this much is kept until the response begins. */
-export const REPLAY_BYTES_MAX = 256 * 1024;
+const REPLAY_BYTES_MAX = 256 * 1024;
 
 const bodies = new WeakMap<ReadableStream, StreamedBody>();
 
@@ -35,6 +35,11 @@ export function streamedBodyOf(body: ReadableStream<Uint8Array>, request: Reques
 
 /** True unless a part of the body has been read and not kept. */
 export const isWhole = (body: ReadableStream): boolean => bodies.get(body)?.isWhole ?? true;
+
+/** The memory that a body takes between attempts. What has not been read of a stream is still with the client. */
+export function heldBytesOf(body: OriginBody): number {
+  return (body instanceof ReadableStream ? bodies.get(body)?.heldBytes : body?.byteLength) ?? 0;
+}
 
 /** The first argument of `fetch`, and the method and body for its second. */
 export function fetchInput<Url extends string | URL>(
@@ -72,6 +77,10 @@ export class StreamedBody {
 
   get isWhole(): boolean {
     return this.#kept !== null;
+  }
+
+  get heldBytes(): number {
+    return this.#source === null ? 0 : REPLAY_BYTES_MAX;
   }
 
   /** For a transport that reads only when it has a connection, so that nothing needs to be kept. */
