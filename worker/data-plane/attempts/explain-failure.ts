@@ -4,7 +4,7 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { diagnoseFailure } from './connect-probe.ts';
-import { recordConnectProbe } from './record-outcome.ts';
+import { recordConnectProbe } from './record-evidence.ts';
 import { reportUnreachable } from './suspect.ts';
 
 /**

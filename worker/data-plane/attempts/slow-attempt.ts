@@ -8,7 +8,7 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { probeIsUnresponsive } from './connect-probe.ts';
-import { recordSilence, recordStall } from './record-outcome.ts';
+import { recordSilence, recordStall } from './record-evidence.ts';
 import { reportSymptom } from './suspect.ts';
 
 export const WATCH_INTERVAL_MS = SLOW_MS / 2;

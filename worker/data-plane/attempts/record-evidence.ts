@@ -1,0 +1,134 @@
+// Passive health checking: hands what attempts reveal about a backend to the outlier detector, and acts on its verdicts
+// with events, retests and reports to the health monitor.
+import { fieldValue } from '../../../core/http/fields.ts';
+import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
+import type { Requested } from '../../../core/load-balancing/health/attempt-log.ts';
+import type { Detection } from '../../../core/load-balancing/health/outlier-detector.ts';
+import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
+import type { ConnectProbeResult } from '../../../core/origins/connect-probe.ts';
+import { healthStatusOf } from '../../isolate/backend-condition.ts';
+import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import { keepSample, retestAll, retestIfEmpty } from './retest.ts';
+import { reportSuspect, reportSymptom } from './suspect.ts';
+
+/** After this many responses in a row with the same unusual status, the backend is probed. */
+const SAME_STATUS_MIN = 3;
+/** Many requests may be waiting for a silent backend, which is judged only this often. */
+const JUDGE_SILENCE_MS = 200;
+
+/**
+ * A backend that has lost its files answers everything with 404, which is no failure of a request. Its health check can
+ * tell that from a client that asks for missing pages.
+ */
+export function trackStatus(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  { id, state }: RuntimeBackend,
+  status: number,
+): void {
+  state.sameStatuses = status === state.lastStatus ? state.sameStatuses + 1 : 1;
+  state.lastStatus = status;
+  if (status < 400 || state.sameStatuses < SAME_STATUS_MIN) return;
+  if (pool.backends.length > 1 || pool.config.fallbackPool !== undefined)
+    reportSymptom(ctx, pool, id, status);
+}
+
+/** Records that an attempt has had no response for a second. */
+export function recordStall(ctx: RequestContext, pool: RuntimePool, { id }: RuntimeBackend): void {
+  pool.state.outliers.recordStall(id, ctx.edge.now(), () => requestedOf(ctx, pool));
+}
+
+/** Records that the backend has responded to no request for seconds, though this one was waiting. */
+export function recordSilence(ctx: RequestContext, pool: RuntimePool, backend: RuntimeBackend): void {
+  const { id, state } = backend;
+  const nowMs = ctx.edge.now();
+  if (state.events.recordOccurrence('silence', nowMs, JUDGE_SILENCE_MS) === 0) return;
+  for (const detection of pool.state.outliers.recordSilence(
+    id,
+    state.lastResponseAt,
+    nowMs,
+    usableIn(ctx, pool),
+  )) {
+    keepSample(ctx, pool, backend);
+    handleDetection(ctx, pool, detection, nowMs);
+  }
+}
+
+/** Records the result of a connect probe of a backend that failed to connect. */
+export function recordConnectProbe(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  probe: ConnectProbeResult,
+): void {
+  const nowMs = ctx.edge.now();
+  const { reachability, suspicions } = pool.state;
+  if (probe === 'open') {
+    // The backend may accept connections and still never respond. If a health probe is in progress, its result decides.
+    if (!suspicions.isAwaited(backend.id, nowMs)) reachability.recordReachable(backend.id, nowMs);
+    return;
+  }
+  const detection = reachability.recordUnreachable(backend.id, nowMs, usableIn(ctx, pool));
+  if (detection !== null) handleDetection(ctx, pool, detection, nowMs);
+}
+
+export function feedOutlierDetector(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  outcome: AttemptOutcome,
+  symptom: string,
+  nowMs: number,
+  wasSlow = false,
+): void {
+  if (outcome !== 'success' && outcome !== 'edge-error') keepSample(ctx, pool, backend);
+  const requested = () => requestedOf(ctx, pool);
+  const isUsable = usableIn(ctx, pool);
+  for (const detection of pool.state.outliers.record(
+    backend.id,
+    outcome,
+    nowMs,
+    isUsable,
+    requested,
+    wasSlow,
+  )) {
+    handleDetection(ctx, pool, detection, nowMs);
+  }
+  if (outcome === 'local-error' || outcome === 'gateway-error')
+    reportSuspect(ctx, pool, backend.id, symptom, false);
+}
+
+function requestedOf(ctx: RequestContext, { name, config, balancer }: RuntimePool): Requested {
+  const { method, target, affinity } = ctx;
+  // Behind a proxy that is not trusted, all clients have one address.
+  const client = `${ctx.clientIp} ${fieldValue(ctx.received, 'user-agent')}`;
+  const held = affinity?.pool.name === name ? affinity.held : null;
+  const key = balancer.usesKey ? strategyKey(ctx, config.strategy.key) : '';
+  // Sessions that began in the same second have the same cookie.
+  return { method, target, client, pin: held ? `${held.index} ${held.expiresAt} ${client}` : key };
+}
+
+/** Returns a predicate that checks, by a backend's id, whether its health status allows its use. */
+export function usableIn(
+  { snapshot }: RequestContext,
+  { name, config }: RuntimePool,
+): (id: string) => boolean {
+  const initial = config.health?.initial ?? 'healthy';
+  return (id) => (healthStatusOf(snapshot, name, id)?.state ?? initial) !== 'unhealthy';
+}
+
+function handleDetection(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  { backend, cause, action, ejectedUntil }: Detection,
+  at: number,
+): void {
+  reportSuspect(ctx, pool, backend, cause, action !== 'keep-last');
+  if (action === 'keep-last') retestAll(ctx, pool);
+  if (ejectedUntil === null) return;
+  retestIfEmpty(ctx, pool);
+  const subject = `${pool.name}/${backend}`;
+  const detail = { pool: pool.name, backend, cause, until: ejectedUntil };
+  ctx.edge.telemetry.event({ at, type: 'backend-ejected', subject, detail }, ctx.executionCtx);
+}
