@@ -2,6 +2,7 @@
 // report to the Directory), and the pure functions by which probe results and new pool definitions change it.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { MISSING_STATUSES } from '../../core/http/missing-statuses.ts';
+import { isInRotation } from '../../core/in-rotation.ts';
 import type { BackendHealth, Cadence } from '../../core/load-balancing/health/health.ts';
 import {
   fastIntervalOf,
@@ -27,6 +28,8 @@ export interface ProbedBackend {
   readonly isTimeout?: boolean;
   /** Null while the backend is disabled, since its health does not matter then. */
   readonly nextProbeAt: number | null;
+  /** False if it gets no new requests, however healthy it is. Absent in the state of earlier releases. */
+  readonly isInRotation?: boolean;
   /** Epoch ms until which the fast interval applies. Absent if no edge has suspected it. */
   readonly suspectedUntil?: number;
   /** Epoch ms of the client's request that last replaced a probe. Absent if there was none. */
@@ -72,7 +75,10 @@ export function redefine(state: MonitorState, definition: Pool | null, nowMs: nu
       unreported: false,
     };
     const nextProbeAt = backend.state === 'disabled' ? null : nowMs;
-    return [backend.id, { ...known, url: backend.url, nextProbeAt, spared: SKIPPED_MAX }];
+    return [
+      backend.id,
+      { ...known, url: backend.url, nextProbeAt, spared: SKIPPED_MAX, isInRotation: isInRotation(backend) },
+    ];
   });
   return { epoch: state.epoch, backends: Object.fromEntries(backends) };
 }
@@ -211,7 +217,9 @@ function hurryIfAllDown(
   nowMs: number,
 ): MonitorState {
   if (state.backends[id]?.health.state !== 'unhealthy') return state;
-  const probed = Object.entries(state.backends).filter(([, { nextProbeAt }]) => nextProbeAt !== null);
+  const probed = Object.entries(state.backends).filter(
+    ([, one]) => one.isInRotation ?? one.nextProbeAt !== null,
+  );
   if (probed.some(([, { health }]) => health.state !== 'unhealthy')) return state;
   const isRecent = probed.some(([, { health }]) => nowMs - health.since < OUTAGE_MS);
   const delayMsOf = (other: string, { health }: ProbedBackend): number => {

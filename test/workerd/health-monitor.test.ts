@@ -159,16 +159,18 @@ describe('a health monitor', () => {
   });
 
   it('probes more often while a status change is pending', async () => {
-    const requests = scriptOrigins({ 'a.example': down });
+    // A pool without any healthy backend would stay at the fast interval.
+    const requests = scriptOrigins({ 'a.example': down, 'b.example': up });
+    const probed = () => requests.filter(({ url }) => url.includes('a.example')).length;
+    const backends = ['a', 'b'].map((id) => ({ id, url: `http://${id}.example` }));
     const monitor = monitorOf('pending');
     const health = { ...HEALTH, fall: 3 };
-    await monitor.configure('pending', 'default', 2, poolOf([{ id: 'a', url: 'http://a.example' }], health));
+    await monitor.configure('pending', 'default', 2, poolOf(backends, health));
     await eventually(async () => expect((await monitor.status()).a?.lastProbeAt).toBeTypeOf('number'));
-    for (let probes = requests.length; probes < 3; probes = requests.length) {
-      const { backends } = await readState('pending');
-      const { nextProbeAt, lastProbeAt } = backends.a ?? {};
+    for (let probes = probed(); probes < 3; probes = probed()) {
+      const { nextProbeAt, lastProbeAt } = (await readState('pending')).backends.a ?? {};
       expect((nextProbeAt ?? Infinity) - (lastProbeAt ?? 0)).toBeLessThanOrEqual(1_000);
-      await eventually(() => expect(requests.length).toBeGreaterThan(probes));
+      await eventually(() => expect(probed()).toBeGreaterThan(probes));
       await eventually(async () =>
         expect((await readState('pending')).backends.a?.lastProbeAt).not.toBe(lastProbeAt),
       );

@@ -9,10 +9,10 @@ import {
   redefine,
 } from '../../../../../durable-objects/health-monitor/probed-backends.ts';
 
-/** Monitors "a" and "b". Every status below 500 is expected. */
+/** Monitors "a" and "b", beside a draining backend that never counts. Every status below 500 is expected. */
 function monitor(more: object) {
   const url = 'http://app.test';
-  const backends = ['a', 'b'].map((id) => ({ id, url }));
+  const backends = [...'abc'].map((id) => ({ id, url, state: id === 'c' ? 'draining' : 'active' }));
   const pool = poolSchema.parse({
     backends,
     health: { path: '/', jitterRatio: 0, rise: 1, fall: 1, ...more },
