@@ -17,6 +17,7 @@ import {
   reachable,
   startTimeoutMs,
 } from './call-edge.ts';
+import { serveClosedClients } from './closed-clients-service.ts';
 import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type Generation, type ProcessRole } from './edge-processes.ts';
 import { startLogService } from './log-service.ts';
@@ -170,9 +171,11 @@ async function startProcesses(
   });
   const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => (await ready)(path, call));
   const log = await startLogService(onLine);
+  const closedClients = await serveClosedClients((): readonly number[] => processes.ports);
   const closeServices = () => {
     slices.close();
     log.close();
+    closedClients.close();
   };
   const processes = await EdgeProcesses.create({
     roles,
@@ -189,6 +192,7 @@ async function startProcesses(
       objectsFolder: state.objectsFolder,
       slices,
       log,
+      closedClients,
       variables: Object.keys(variables),
       document: options.document,
       network: options.network,

@@ -49,6 +49,8 @@ export interface WorkerdConfigInput {
   readonly disk?: LoopbackService | undefined;
   /** Without it, the access log goes to the console. */
   readonly log?: LoopbackService;
+  /** Without it, a waiting request ends only if its client resets the connection. */
+  readonly closedClients?: LoopbackService;
   /** The script of the connection pool. Without it, each request over a socket has a connection of its own. */
   readonly connections?: string | undefined;
   /** The configuration that the edge will probably serve. It only decides which backends get a service. */
@@ -115,6 +117,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     backupsSocket,
     disk,
     log,
+    closedClients,
     slices,
     connections,
     sourceOf = (path) => path,
@@ -150,6 +153,9 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(disk ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
     ...(isPlain(edge) && log ? ['(name = "ROUNDEL_LOG", service = "log")'] : []),
+    ...(isPlain(edge) && closedClients
+      ? ['(name = "ROUNDEL_CLOSED_CLIENTS", service = "closed-clients")']
+      : []),
     ...(slices ? SLICE_BINDINGS : []),
     ...(network(edge).bindings ?? []),
     ...(multiProcess && multiProcess.otherSockets.length > 0 ? [othersBinding(multiProcess)] : []),
@@ -203,6 +209,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       : []),
     ...(disk ? [keyedService('disk-space', disk)] : []),
     ...(log ? [keyedService('log', log)] : []),
+    ...(closedClients ? [keyedService('closed-clients', closedClients)] : []),
     ...(slices ? sliceServices(slices) : []),
     ...(multiProcess ? [gatewayService(multiProcess, wrangler), ...otherServices(multiProcess)] : []),
   ];

@@ -38,6 +38,7 @@ import { BatchedLines } from '../telemetry/batched-lines.ts';
 import { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
 import type { Env } from '../types/env.ts';
 import { type AffinitySigner, affinitySignerWith } from './affinity-signer.ts';
+import { ClosedClients } from './closed-clients.ts';
 import { SnapshotSource } from './config-snapshot.ts';
 import { prefixOf } from './control-prefix.ts';
 import { deploymentKeyOf } from './deployment-key.ts';
@@ -201,6 +202,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     parts: new PartLimiter(),
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
+    closedClients: new ClosedClients(env.ROUNDEL_CLOSED_CLIENTS),
     flights: new Flights(),
     bypassFetches: new BypassFetches(),
     invalidations: new PendingInvalidations(),

@@ -26,6 +26,7 @@ import type { AccessLog } from '../telemetry/access-log.ts';
 import type { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
 import type { Env } from '../types/env.ts';
 import type { AffinitySigner } from './affinity-signer.ts';
+import type { ClosedClients } from './closed-clients.ts';
 import type { SnapshotSource } from './config-snapshot.ts';
 import type { EndedSessions } from './ended-sessions.ts';
 import type { ExplainTokens } from './explain-tokens.ts';
@@ -64,6 +65,7 @@ export interface Edge {
   readonly parts: PartLimiter;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
+  readonly closedClients: ClosedClients;
   readonly flights: Flights;
   readonly bypassFetches: BypassFetches;
   readonly invalidations: PendingInvalidations;

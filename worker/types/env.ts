@@ -42,6 +42,8 @@ export interface Env {
   BYTE_ECHO?: { fetch(url: string): Promise<unknown> };
   /** Where `npm start` takes the lines of the access log. */
   ROUNDEL_LOG?: { fetch(url: string, init: object): Promise<unknown> };
+  /** Where `npm start` lists the clients that have closed their connections. */
+  ROUNDEL_CLOSED_CLIENTS?: { fetch(url: string): Promise<{ json(): Promise<unknown> }> };
   /** Authenticates the heartbeats of `npm start`, which generates it. */
   ROUNDEL_HEARTBEAT_KEY?: string;
   /** All objects run in one process. `npm start` sets it. */

@@ -19,12 +19,14 @@ export type Symptom =
 /** Servers time out after a second or more, and a busy machine pauses for less. */
 export const HELD_UP_MS = 800;
 
-/** What a client has done to its request's bodies. Times are epoch ms. */
+/** What a client has done to its request and the bodies. Times are epoch ms. */
 export class ClientProgress {
   /** `none`: no body is streamed to the backend. `aborted`: the rest will not come, or exceeds the limit. */
   upload: 'none' | 'running' | 'sent' | 'aborted' = 'none';
   /** Set while the next piece of the request body is due from the client. */
   uploadAwaitedSince: number | null = null;
+  /** The client has disconnected while its request waited for a backend. */
+  hasGivenUp = false;
   #longestPauseMs = 0;
   #pausedSince: number | null = null;
 

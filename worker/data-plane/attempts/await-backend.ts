@@ -1,13 +1,14 @@
 // Lets a request that has reached no backend wait for one to return (core/load-balancing/attempts/downtime.ts). It
 // polls the isolate's state with its own timer, since a promise that another request resolves can hang.
 import { longOutageAt } from '../../../core/load-balancing/attempts/downtime.ts';
-import { sleep } from '../../../runtime/waiting.ts';
+import { sleep, within } from '../../../runtime/waiting.ts';
 import { downSince } from '../../isolate/backend-condition.ts';
 import { withLatestBackends } from '../../isolate/edge-snapshot.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type FallbackRoute, fallbackAfter } from '../pools/choose-pool.ts';
 import { clientAffinity } from '../pools/client-affinity.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { checkAbandoned } from './abandoned.ts';
 import { acquirePermit, type Permit } from './permit.ts';
 import { retestIfEmpty } from './retest.ts';
 
@@ -81,15 +82,16 @@ export async function awaitBackend(
     while (edge.now() < untilAt && !isLongOutage(ctx, pool, waitMs, edge.now())) {
       const pollMs = POLL_MS + POLL_MS_PER_REQUEST * awaiting.count(edge.now());
       await sleep(Math.min(pollMs, untilAt - edge.now()));
-      if (request.signal.aborted) return null;
       memory.renew();
-      ctx.snapshot = withLatestBackends(
-        ctx.snapshot,
-        await edge.snapshots.forRouting(request, ctx.executionCtx, edge.now()),
-      );
+      const latest = edge.snapshots.forRouting(request, ctx.executionCtx, edge.now());
+      // The Directory is slow during a restart of Roundel, and a close is noticed only while requests keep checking.
+      while (latest instanceof Promise && (await within(Promise.all([latest]), pollMs)) === null)
+        if (checkAbandoned(ctx)) return null;
+      ctx.snapshot = withLatestBackends(ctx.snapshot, await latest);
       pool = edge.pools.get(ctx.snapshot, home.name) ?? pool;
       if (ctx.affinity?.pool !== pool)
         ctx.affinity = await clientAffinity(edge.affinitySigner, pool, ctx.received, edge.now());
+      if (checkAbandoned(ctx)) return null;
       retestIfEmpty(ctx, pool);
       const found = reachableBackend(ctx, pool, [], edge.now());
       if (found !== null) return found;

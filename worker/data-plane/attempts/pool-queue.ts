@@ -7,12 +7,13 @@ import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { checkAbandoned } from './abandoned.ts';
 import { acquirePermit, type PermitResult } from './permit.ts';
 import { reportOverloaded } from './pool-events.ts';
 
 export type QueueResult =
   | PermitResult
-  /** `queue-full` at once, or `waited-in-vain` after the time limit. */
+  /** `queue-full` at once, or `waited-in-vain` after the time limit or when the client has left. */
   | { readonly type: 'overloaded'; readonly reason: 'queue-full' | 'waited-in-vain' };
 
 /** True if other requests wait already: a new one must not pass them. */
@@ -31,7 +32,7 @@ export function isFull({ config }: RuntimePool, choice: Choice): boolean {
 }
 
 export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Promise<QueueResult> {
-  const { edge, request } = ctx;
+  const { edge } = ctx;
   const { max, timeoutMs } = pool.config.queue;
   const { waiting } = pool.state;
   const joinedAt = edge.now();
@@ -45,16 +46,16 @@ export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Pro
   };
   if (ticket === null) return finish({ type: 'overloaded', reason: 'queue-full' });
   try {
-    for (;;) {
+    while (!checkAbandoned(ctx)) {
       const nowMs = edge.now();
       const position = waiting.positionOf(ticket, nowMs);
-      const choice = position === 0 && !request.signal.aborted ? acquirePermit(ctx, pool, [], nowMs) : null;
+      const choice = position === 0 ? acquirePermit(ctx, pool, [], nowMs) : null;
       if (choice !== null && !isFull(pool, choice)) return finish(choice);
       const leftMs = joinedAt + timeoutMs - nowMs;
-      if (leftMs <= 0 || request.signal.aborted)
-        return finish({ type: 'overloaded', reason: 'waited-in-vain' });
+      if (leftMs <= 0) break;
       await sleep(Math.min(pauseMs(position), leftMs));
     }
+    return finish({ type: 'overloaded', reason: 'waited-in-vain' });
   } finally {
     waiting.leave(ticket);
   }
@@ -72,7 +73,7 @@ export function noPermitError(
 ): EdgeError {
   const { queue } = pool.config;
   if (why.type === 'overloaded') {
-    reportOverloaded(ctx, pool, why.reason);
+    if (!ctx.state.client.hasGivenUp) reportOverloaded(ctx, pool, why.reason);
     if (why.reason === 'refused-by-all') {
       const detail = `Pool "${pool.name}" is overloaded: every backend that was tried shed the request`;
       return { code: 'overloaded', detail, retryAfterSeconds: RETRY_AFTER_SECONDS };

@@ -17,7 +17,7 @@ export function recordRequest(
 ): void {
   const { edge, executionCtx, startedAt, state } = incoming;
   const { route, pool, backend, cache, record, ctx, rewritten } = state;
-  const isClientFault = state.fault === 'client' && response.status >= 500;
+  const isClientFault = state.client.hasGivenUp || (state.fault === 'client' && response.status >= 500);
   const status = isClientFault ? CLIENT_CLOSED_REQUEST : response.status;
   const ownError = result instanceof Response || isClientFault ? null : result;
   if (ownError !== null) reportError(incoming, route, ownError, endedAt);

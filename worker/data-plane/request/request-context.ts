@@ -125,6 +125,8 @@ export class RequestContext {
   affinity: ClientAffinity | null = null;
   /** The id of a backend that is chosen if it is healthy and active, and the client has no affinity. */
   preferredBackend: string | undefined = undefined;
+  /** Other requests, also of other isolates, may be waiting for the response that this one fetches. */
+  isFetchShared = false;
   /** On a route with `session` consistency: what the client's session has seen. Set when a shard has replied. */
   session: Bookmark | null = null;
   /**

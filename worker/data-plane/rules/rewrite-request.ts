@@ -60,7 +60,9 @@ export const rewrite =
     }
     if (plan.rewrite.onStatus !== undefined) {
       return thenSync(next(ctx), (first) =>
-        triggers(plan.rewrite, passResultOf(first, state)) ? fallBack(ctx, plan, servePass, first) : first,
+        !state.client.hasGivenUp && triggers(plan.rewrite, passResultOf(first, state))
+          ? fallBack(ctx, plan, servePass, first)
+          : first,
       );
     }
     const [candidate] = plan.candidates as [Candidate];

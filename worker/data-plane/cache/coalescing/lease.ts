@@ -40,6 +40,7 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   if (cached.type !== 'forward' || cached.lease === null || !holdsLease(ctx)) return () => {};
   const { key, lease } = cached;
   const { edge } = ctx;
+  ctx.isFetchShared = true;
   const localFetch = new LocalFetch(fetchIdOf(lease), edge.now());
   edge.flights.setLocalFetch(flightKeyOf(key, cached.flight), localFetch, edge.now());
   const fallback = ctx.currentFallbackPool();
@@ -75,6 +76,7 @@ export function holdBackgroundLease(ctx: RequestContext, { key, lease }: Leased)
 
 function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void {
   const { edge } = ctx;
+  ctx.isFetchShared = true;
   const stopRenewing = keepAlive(ctx, () => running.heartbeat(edge.now()));
   return () => {
     if (running.response === null) edge.bypassFetches.end(running, null);
