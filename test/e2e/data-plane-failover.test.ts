@@ -2,6 +2,7 @@
 // last an hour here, so that nothing passes by waiting for them.
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { CONFIG_MS } from '../../core/directory/snapshot-age.ts';
 import { type RunningOrigin, startOrigin } from '../../origin-mock/start-origin.ts';
 import { closedUrl } from '../support/closed-url.ts';
 import { onlyIf } from '../support/only-if.ts';
@@ -73,7 +74,7 @@ const ejected = async (pool = web()) =>
   Object.entries(await stateOf(pool)).flatMap(([id, { ejectedUntil }]) => (ejectedUntil === null ? [] : id));
 
 function request({ headers, ...more }: EdgeRequest = {}) {
-  const path = `/p/${PAGES[++visits % PAGES.length]}`;
+  const path = `/p/${PAGES[++visits % PAGES.length]}?token=1`;
   return requestEdge(product.url, 'site.test', {
     path,
     ...more,
@@ -199,8 +200,20 @@ describe('a request that has reached nobody', () => {
     ]);
   });
 
-  it('stops waiting once the outage is long', async () => {
-    await serve({ backends: dead(1), retry: { waitMs: 2_000 } });
+  it.each<[string, Pool, () => Promise<unknown>]>([
+    ['a response', {}, () => untilServedBy('a')],
+    [
+      'passed probes',
+      { health },
+      async () => {
+        await waitUntil(async () => (await stateOf()).a?.state === 'healthy');
+        await outlast(CONFIG_MS);
+      },
+    ],
+  ])('stops waiting once the outage is long, until %s', async (_, more, untilBack) => {
+    const [a] = await apps();
+    await serve({ backends: backends(a), retry: { waitMs: 2_000 }, ...more });
+    await stop(a);
     const hasWaited = async () => {
       const startedAt = performance.now();
       expect(await visit()).toBe(502);
@@ -208,6 +221,10 @@ describe('a request that has reached nobody', () => {
     };
     expect(await hasWaited()).toBe(true);
     await waitUntil(async () => !(await hasWaited()));
+    const back = await app(a);
+    await untilBack();
+    await stop(back);
+    expect(await hasWaited()).toBe(true);
   });
 
   it('gets a stale copy instead of waiting', async () => {
@@ -277,7 +294,7 @@ describe.each<[string, Pool]>([
       expect(results).toEqual(new Set(['sorry']));
       const hasCredentials = a.ledger
         .entries({ on: '/p/*' })
-        .map(({ fields }) => /session|Basic/.test(String(fields)));
+        .map(({ target, fields }) => /session|Basic|token/.test(target + fields));
       expect([hasCredentials[0], hasCredentials.at(-1)]).toEqual([true, false]);
       for (const origin of [a, b]) {
         answer(origin, 200);
@@ -285,6 +302,15 @@ describe.each<[string, Pool]>([
       }
     },
   );
+
+  it('keeps serving reads while only writes get 500', async () => {
+    const [a, , sorry] = await apps();
+    await serve({ backends: backends(a), fallbackPool: second(), ...more }, { backends: backends(sorry) });
+    answer(a, 500);
+    a.script({ on: '/', answer: '500' });
+    expect(new Set(await inTurn(12, POST))).toEqual(new Set([500]));
+    expect(await inTurn(6)).toContain('sorry');
+  });
 
   it('is back after a restart, though the maintenance page is a hit', async () => {
     const [a, b, sorry] = await apps();
@@ -407,12 +433,59 @@ describe('a frozen backend', () => {
     expect([await unsafe, received(b)]).toEqual([[...'aa'], 12]);
   });
 
-  it('loses them to the fallback pool', async () => {
+  it('loses them to the fallback pool, except a slow page that may be what blocks it', async () => {
     const [a, , sorry] = await apps();
-    const pool = { backends: backends(a), health: { ...impatient, fall: 1 }, fallbackPool: second() };
+    const pool = {
+      backends: backends(a),
+      health: { ...impatient, intervalMs: 3_000, fall: 2 },
+      fallbackPool: second(),
+    };
     await serve(pool, { backends: backends(sorry) });
-    a.hold();
+    const thaw = a.hold();
+    const report = visit({ path: '/p/report' });
+    await waitUntil(() => received(a) === 1);
+    await outlast(100);
     expect(await visit()).toBe('sorry');
+    await outlast(1_000);
+    thaw();
+    expect(await report).toBe('a');
+  });
+
+  it('is found by a test request on a quiet site without probes, and returns when it thaws', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), strategy });
+    const thaw = a.hold();
+    expect(await visit()).toBe('b');
+    thaw();
+    await untilServedBy('a');
+  });
+
+  it('loses only as many as the retry budget allows to a backend that has slow requests too', async () => {
+    const [a, b] = await apps();
+    const retryBudget = { ratio: 0, min: 2, windowMs: HOUR_MS };
+    await serve({ backends: backends(a, b), health: impatient, retryBudget, outlier: { deviation: 0 } });
+    const releases = [a.hold(), b.hold({ on: '/p/slow' })];
+    const pending = [atOnce(12, { path: '/p/slow' })];
+    await waitUntil(() => received(a) + received(b) === 12);
+    // The other backend must go on responding, to requests that never move.
+    const keepsResponding = (isDone: () => boolean) =>
+      waitUntil(() => pending.push(atOnce(2, POST)) && isDone(), { pollMs: 200 });
+    await keepsResponding(() => received(b, '/p/slow') >= 8);
+    const rounds = pending.length;
+    await keepsResponding(() => pending.length > rounds + 8);
+    expect(received(b, '/p/slow')).toBe(8);
+    for (const release of releases) release();
+    await Promise.all(pending);
+  });
+
+  it('keeps its sticky sessions through a short pause', async () => {
+    const [a, b] = await apps();
+    await serve({ backends: backends(a, b), strategy, health: impatient, affinity: { type: 'cookie' } });
+    a.ledger.clear();
+    a.hold();
+    const startedAt = Date.now();
+    expect(await visit()).toBe('b');
+    expect((a.ledger.entries({ on: '/up' })[0]?.at ?? 0) - startedAt).toBeGreaterThan(4_900);
   });
 
   it('is found without probes, by the requests that its peer serves meanwhile', async () => {

@@ -17,13 +17,13 @@ export interface ProbeRecord extends Diagnosis {
   readonly runtimeError: string | null;
 }
 
-/** A GET that stands for a failed request in a retest (attempts/retest.ts). */
-export interface FailedSample {
+/** A GET by which the edge tests a backend (attempts/test-request.ts). */
+export interface TestRequest {
   readonly host: string | undefined;
   readonly target: string;
   readonly fields: Fields;
-  /** The request itself was a GET or HEAD. */
-  readonly isRead: boolean;
+  /** A client's GET or HEAD of this path has failed. Default false. */
+  readonly hasFailed?: boolean;
 }
 
 export interface BackendState {
@@ -42,7 +42,9 @@ export interface BackendState {
   /** When a request was last seen waiting for it for over a second; epoch ms. */
   slowAt: number;
   downtime: Downtime;
-  failedSamples: FailedSample[];
+  /** What retests send, and until when one may be running; epoch ms. */
+  failedSamples: TestRequest[];
+  retestEndsAt: number;
   /** When the last connect probe started (epoch ms), and the last probe's result. */
   probeStartedAt: number;
   lastProbe: ProbeRecord | null;
@@ -61,6 +63,7 @@ export function newBackendState(): BackendState {
     slowAt: 0,
     downtime: new Downtime(),
     failedSamples: [],
+    retestEndsAt: 0,
     probeStartedAt: 0,
     lastProbe: null,
     events: new EventThrottle(),

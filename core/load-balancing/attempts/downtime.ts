@@ -4,7 +4,7 @@
 /** After a failed connection, and again after the next trial has begun, other waiting requests hold back this long. */
 const TRIAL_MS = 250;
 /** A failure after such a pause begins a new downtime, since the backend may have been back in between. */
-const FORGOTTEN_MS = 60_000;
+const FORGOTTEN_MS = 30_000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The time during which a backend has accepted no connection of this isolate. Times are epoch ms. */
@@ -13,7 +13,9 @@ export class Downtime {
   #failedAt = NEVER;
   #trialAt = NEVER;
 
-  recordFailure(nowMs: number): void {
+  /** `healthySince`: when its health checks last found it recovered. */
+  recordFailure(nowMs: number, healthySince = NEVER): void {
+    if (healthySince > this.#failedAt) this.recordUp();
     this.#since = this.since(nowMs) ?? nowMs;
     this.#failedAt = nowMs;
     this.#trialAt = NEVER;
@@ -24,7 +26,7 @@ export class Downtime {
     if (this.#trialAt === NEVER) this.#trialAt = nowMs;
   }
 
-  recordResponse(): void {
+  recordUp(): void {
     this.#failedAt = NEVER;
   }
 

@@ -1,5 +1,6 @@
 // The latest attempts of a pool, as evidence for an ejection (judge-backend.ts). They are plain data with hashes in place
 // of URLs and clients, so they can be collected from several isolates.
+import { isSafe } from '../../http/methods.ts';
 import { endpointOf } from '../../http/url/endpoint.ts';
 import type { Target } from '../../http/url/target.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
@@ -21,6 +22,7 @@ export interface AttemptKeys {
   readonly request: number;
   readonly client: number;
   readonly pin: number | null;
+  readonly isSafe: boolean;
 }
 
 export interface LoggedAttempt {
@@ -81,6 +83,13 @@ export class AttemptLog {
     this.#entries.unshift(...kept.slice(-NEAR));
   }
 
+  /** True if the request's endpoint has lately been served within a second, and never later. O(log). */
+  isKnownAsFast(requested: Requested): boolean {
+    const { endpoint } = keysOf(requested);
+    const alike = this.#entries.filter((one) => one.keys?.endpoint === endpoint && isSuccess(one));
+    return alike.length > 0 && alike.every(({ result }) => result === 'served');
+  }
+
   /** O(log). */
   forget(isMeant: (backend: string) => boolean): void {
     this.#entries = this.#entries.filter(({ backend }) => !isMeant(backend));
@@ -103,5 +112,6 @@ function keysOf({ method, target, client, pin }: Requested): AttemptKeys {
     request: hashKey(`${method} ${target.canonicalUrl}`),
     client: hashKey(client),
     pin: pin === '' ? null : hashKey(pin),
+    isSafe: isSafe(method),
   };
 }

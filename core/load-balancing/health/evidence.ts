@@ -41,6 +41,8 @@ export type Occasion =
   | { readonly type: Exclude<AttemptOutcome, 'success' | 'edge-error'> }
   /** An interval has ended, in which its success rate was below the pool's by more than `deviation`. */
   | { readonly type: 'low-success-rate' }
+  /** It has not responded to a test request that a peer has responded to. */
+  | { readonly type: 'test-timeout' }
   /** Requests have been waiting for it for seconds, and it has responded to none since that time; epoch ms. */
   | { readonly type: 'silence'; readonly since: number };
 

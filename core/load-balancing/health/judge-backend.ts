@@ -29,10 +29,21 @@ const ERRORS_MIN = 8;
 
 /** Null if no rule applies. O(log). */
 export function judgeBackend(given: Evidence, parameters: OutlierParameters): Verdict | null {
+  if (given.occasion.type === 'test-timeout')
+    return { cause: 'unresponsive', action: actionWithin(given, parameters.maxEjectedRatio ?? 1) };
   const evidence = { ...given, attempts: relevantAttempts(given) };
   const byThreshold = judgeByThresholds(evidence, parameters);
   if (byThreshold?.action === 'eject') return byThreshold;
   return judgeByAlternatives(evidence, parameters) ?? byThreshold;
+}
+
+/** False if the parameters eject no backend for not responding, so that there is no need to test one. */
+export function ejectsForSilence({
+  deviation,
+  consecutiveGatewayErrors,
+  maxEjectedRatio,
+}: OutlierParameters): boolean {
+  return deviation > 0 && consecutiveGatewayErrors > 0 && maxEjectedRatio !== 0;
 }
 
 /** Silence is judged by who responds promptly, and errors by who responds well. */
@@ -85,11 +96,12 @@ function judgeByAlternatives(evidence: Evidence, parameters: OutlierParameters):
   if (occasion.type === 'silence' || tally.errors < Math.max(ERRORS_MIN, failuresMin)) return null;
   const span = spanOf(evidence, tally.errors);
   if (isOneSender(evidence, span, parameters)) return null;
-  const isCertain = isBeyondUrls(evidence, span);
-  if (!isCertain && !failsEveryEndpoint(evidence, span)) return null;
+  if (!isBeyondUrls(evidence, span) && !failsEveryEndpoint(evidence, span)) return null;
   const sinceMs = Math.min(spanOf(evidence, ERRORS_MIN)[0]?.at ?? nowMs, nowMs - intervalMs);
   if (hasSoundPeers(evidence, sinceMs)) return { cause: 'success-rate', action };
-  const fallsBack = hasFallback && isCertain && parameters.failureRatio > 0;
+  // A fallback may be a maintenance page, which is worse than a site that can still be read.
+  const reads = span.filter(({ keys }) => keys?.isSafe);
+  const fallsBack = hasFallback && isBeyondUrls(evidence, reads) && parameters.failureRatio > 0;
   return { cause: 'failure-ratio', action: fallsBack ? action : 'keep-last' };
 }
 

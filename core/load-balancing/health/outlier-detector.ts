@@ -111,10 +111,21 @@ export class OutlierDetector {
       this.#log.add(backend, 'stalled', nowMs, describe, this.#eligible.length);
   }
 
-  /** Records that requests have been waiting for seconds, and none has had a response since `since`. O(n). */
-  recordSilence(backend: string, since: number, nowMs: number, isUsable: IsUsable): readonly Detection[] {
-    if (this.ejectedUntil(backend, nowMs) !== null) return NONE;
-    return this.#judge(backend, { type: 'silence', since }, nowMs, isUsable);
+  /** Judges a backend that keeps requests waiting. O(n). */
+  recordSilence(
+    backend: string,
+    occasion: Occasion,
+    nowMs: number,
+    isUsable: IsUsable,
+  ): readonly Detection[] {
+    return this.ejectedUntil(backend, nowMs) === null
+      ? this.#judge(backend, occasion, nowMs, isUsable)
+      : NONE;
+  }
+
+  /** O(n). */
+  isKnownAsFast(requested: Requested): boolean {
+    return this.#log.isKnownAsFast(requested);
   }
 
   /** True if requests can go elsewhere. O(n). */

@@ -18,9 +18,9 @@ export type SuspicionReply = 'confirmed' | 'refuted' | 'pending' | 'not-probed';
 
 /**
  * What clients have met, though it may be their own doing: a status, or a long wait. One probe that fails in the same
- * way confirms it. `inconclusive` only brings the next probe forward.
+ * way confirms it.
  */
-export type Symptom = number | 'timeout' | 'inconclusive';
+export type Symptom = number | 'timeout';
 
 interface ReportState {
   requestedAt: number;

@@ -44,6 +44,8 @@ export class Attempts {
   #refused = NEVER_REFUSED;
   /** When the wait for a backend ends; epoch ms. Null until it begins. */
   #waitEndsAt: number | null;
+  /** Set if the request may have waited for another's fetch already, which counts; epoch ms. */
+  readonly #waitingSince: number | null;
 
   constructor(
     ctx: RequestContext,
@@ -58,6 +60,8 @@ export class Attempts {
     this.#outbound = outbound;
     this.#notRepeatableReason = notRepeatableReason;
     this.#waitEndsAt = mayWait ? null : 0;
+    const isFirstFetch = outbound.body === null && ctx.state.attempts === 0 && !ctx.state.isBackground;
+    this.#waitingSince = isFirstFetch ? ctx.startedAt : null;
   }
 
   get #sent(): number {
@@ -136,8 +140,9 @@ export class Attempts {
     const { body, deadlineAt } = this.#outbound;
     const own = ctx.isAuthRequest ? null : edge.pools.get(snapshot, ctx.splitPool ?? route.pool ?? '');
     const home = own ?? this.#firstPool;
-    const { retry } = home.config;
-    this.#waitEndsAt ??= failsOver(retry) ? Math.min(edge.now() + retry.waitMs, deadlineAt) : 0;
+    const { retry, timeouts } = home.config;
+    const endsAt = (this.#waitingSince ?? edge.now()) + Math.min(retry.waitMs, timeouts.totalMs);
+    this.#waitEndsAt ??= failsOver(retry) ? Math.min(endsAt, deadlineAt) : 0;
     const found = await awaitBackend(ctx, home, this.#waitEndsAt, heldBytesOf(body));
     return found && this.#enter(found);
   }

@@ -1,5 +1,6 @@
 // Finds out what a failed attempt says about its backend's reachability, and records that.
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { healthStatusOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -22,7 +23,9 @@ export async function explainFailure(
   const { request } = ctx;
   const failedAt = ctx.edge.now();
   const recordDown = (): void => {
-    if (backend.state.lastResponseAt <= failedAt) backend.state.downtime.recordFailure(failedAt);
+    const health = healthStatusOf(ctx.snapshot, pool.name, backend.id);
+    if (backend.state.lastResponseAt <= failedAt)
+      backend.state.downtime.recordFailure(failedAt, health?.state === 'healthy' ? health.since : undefined);
     reportUnreachable(ctx, pool, backend);
   };
   if (reach !== undefined) recordDown();

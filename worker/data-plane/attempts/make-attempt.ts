@@ -138,7 +138,7 @@ export async function makeAttempt(
       slow = new SlowAttempt(ctx, pool, backend, startedAt, controller);
       if (!isOnce) void slow.probeHost(limitMs);
     }
-    slow.watch(cancelHandle?.escape ?? null);
+    slow.watch(cancelHandle?.escape ?? null, limitMs);
   };
   const limit = new TimeLimit(edge.now, () => onTimeout());
   limit.reset(isWatched ? watchDelayMs(limitMs) : limitMs);
@@ -197,7 +197,7 @@ export async function makeAttempt(
   }
   if (headOutcome !== 'edge-error' || isRefused) {
     backend.state.lastResponseAt = endedAt;
-    backend.state.downtime.recordResponse();
+    backend.state.downtime.recordUp();
   }
   trackRefusals(ctx, pool, backend, isRefused, endedAt);
   if (headOutcome === 'edge-error') reportPlatformCacheHit(ctx, pool, backend, end.response);

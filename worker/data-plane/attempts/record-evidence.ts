@@ -3,19 +3,19 @@
 import { fieldValue } from '../../../core/http/fields.ts';
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { Requested } from '../../../core/load-balancing/health/attempt-log.ts';
+import type { Occasion } from '../../../core/load-balancing/health/evidence.ts';
 import type { Detection } from '../../../core/load-balancing/health/outlier-detector.ts';
 import { strategyKey } from '../../../core/load-balancing/strategies/strategy-key.ts';
 import type { ConnectProbeResult } from '../../../core/origins/connect-probe.ts';
 import { healthStatusOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { keepSample, retestAll, retestIfEmpty } from './retest.ts';
+import { retestAll, retestIfEmpty } from './retest.ts';
 import { reportSuspect, reportSymptom } from './suspect.ts';
+import { keepSample, testRequestFor } from './test-request.ts';
 
 /** After this many responses in a row with the same unusual status, the backend is probed. */
 const SAME_STATUS_MIN = 3;
-/** Many requests may be waiting for a silent backend, which is judged only this often. */
-const JUDGE_SILENCE_MS = 200;
 
 /**
  * A backend that has lost its files answers everything with 404, which is no failure of a request. Its health check can
@@ -39,18 +39,22 @@ export function recordStall(ctx: RequestContext, pool: RuntimePool, { id }: Runt
   pool.state.outliers.recordStall(id, ctx.edge.now(), () => requestedOf(ctx, pool));
 }
 
-/** Records that the backend has responded to no request for seconds, though this one was waiting. */
-export function recordSilence(ctx: RequestContext, pool: RuntimePool, backend: RuntimeBackend): void {
-  const { id, state } = backend;
+/** Has a backend judged that keeps requests waiting. A retest must not repeat them, since one may be the cause. */
+export function recordSilence(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  occasion: Occasion,
+): void {
   const nowMs = ctx.edge.now();
-  if (state.events.recordOccurrence('silence', nowMs, JUDGE_SILENCE_MS) === 0) return;
   for (const detection of pool.state.outliers.recordSilence(
-    id,
-    state.lastResponseAt,
+    backend.id,
+    occasion,
     nowMs,
     usableIn(ctx, pool),
   )) {
-    keepSample(ctx, pool, backend);
+    const sample = testRequestFor(ctx, pool, backend, '/');
+    if (sample !== null) backend.state.failedSamples = [sample];
     handleDetection(ctx, pool, detection, nowMs);
   }
 }
@@ -99,7 +103,7 @@ export function feedOutlierDetector(
     reportSuspect(ctx, pool, backend.id, symptom, false);
 }
 
-function requestedOf(ctx: RequestContext, { name, config, balancer }: RuntimePool): Requested {
+export function requestedOf(ctx: RequestContext, { name, config, balancer }: RuntimePool): Requested {
   const { method, target, affinity } = ctx;
   // Behind a proxy that is not trusted, all clients have one address.
   const client = `${ctx.clientIp} ${fieldValue(ctx.received, 'user-agent')}`;

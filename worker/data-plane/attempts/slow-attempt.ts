@@ -2,18 +2,18 @@
 // silent as a slow application, so the attempt goes on while probes and the pool's other requests tell them apart.
 import { isTimeoutReason } from '../../../core/load-balancing/health/health.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
-import { ejectedUntil, healthStatusOf, isInUse, isSilent, SLOW_MS } from '../../isolate/backend-condition.ts';
+import { ejectedUntil, healthStatusOf, isSlow, SLOW_MS } from '../../isolate/backend-condition.ts';
 import { withLatestHealth } from '../../isolate/edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { probeIsUnresponsive } from './connect-probe.ts';
-import { recordSilence, recordStall } from './record-evidence.ts';
-import { reportSymptom } from './suspect.ts';
+import { examineSilence } from './examine-silence.ts';
+import { recordStall, requestedOf } from './record-evidence.ts';
 
 export const WATCH_INTERVAL_MS = SLOW_MS / 2;
-/** As long as a health check may take by default. */
-const SILENCE_MS = 2_000;
+/** How long a request stays with a backend that it may be blocking itself, since it would block the next one too. */
+const BLOCKING_MS = 8_000;
 
 /** How long an attempt waits before it is watched. Most responses have arrived by then. */
 export function watchDelayMs(limitMs: number): number {
@@ -47,6 +47,8 @@ export class SlowAttempt {
   readonly #backend: RuntimeBackend;
   readonly #startedAt: number;
   readonly #controller: AbortController;
+  /** No other slow request was waiting for the backend. */
+  readonly #isFirst: boolean;
   #failure: AttemptFailure | null = null;
   #hasEnded = false;
 
@@ -62,6 +64,7 @@ export class SlowAttempt {
     this.#backend = backend;
     this.#startedAt = startedAt;
     this.#controller = controller;
+    this.#isFirst = !isSlow(backend, ctx.edge.now());
     recordStall(ctx, pool, backend);
   }
 
@@ -79,7 +82,7 @@ export class SlowAttempt {
   }
 
   /** Call every `WATCH_INTERVAL_MS`. */
-  watch(escapeRoute: Escape | null): void {
+  watch(escapeRoute: Escape | null, limitMs: number): void {
     const [ctx, pool, backend] = [this.#ctx, this.#pool, this.#backend];
     const nowMs = ctx.edge.now();
     backend.state.slowAt = nowMs;
@@ -87,29 +90,25 @@ export class SlowAttempt {
     if (silentMs < SLOW_MS || this.#hasEnded) return;
     ctx.snapshot = withLatestHealth(ctx.snapshot, ctx.edge.snapshots.peek());
     const { snapshot } = ctx;
-    if (silentMs >= SILENCE_MS) recordSilence(ctx, pool, backend);
     const status = healthStatusOf(snapshot, pool.name, backend.id);
     const isUnhealthy = status?.state === 'unhealthy';
-    if (!isUnhealthy) this.#askMonitor(nowMs);
+    if (!isUnhealthy) examineSilence(ctx, pool, backend, silentMs);
+    if (escapeRoute === null) return;
+    // On a quiet site, no other request would fetch the result of the scheduled probes.
+    if (pool.config.health && pool.config.fallbackPool)
+      ctx.edge.snapshots.checkAhead(ctx.request, ctx.executionCtx);
     if (!isUnhealthy && ejectedUntil(snapshot, pool, backend.id, nowMs) === null) return;
+    const mayBeBlocking = this.#isFirst && !pool.state.outliers.isKnownAsFast(requestedOf(ctx, pool));
     // A backend that fails its health check in another way may be draining, and its response beats a maintenance page.
-    if (isUnhealthy && isTimeoutReason(status.reason) && escapeRoute?.hasFallback()) this.#fail(FROZEN);
-    else escapeRoute?.hedge();
+    const isFrozen = !mayBeBlocking && isUnhealthy && isTimeoutReason(status.reason);
+    if (isFrozen && escapeRoute.hasFallback()) this.#fail(FROZEN);
+    else if (!mayBeBlocking || silentMs >= Math.min(BLOCKING_MS, limitMs / 2)) escapeRoute.hedge();
   }
 
   /** Call when the attempt has ended. Returns the failure if it was ended here. */
   end(): AttemptFailure | null {
     this.#hasEnded = true;
     return this.#failure;
-  }
-
-  /** If all backends are silent, they may just be busy, so one timeout of a probe must not decide. */
-  #askMonitor(nowMs: number): void {
-    const [ctx, pool, backend] = [this.#ctx, this.#pool, this.#backend];
-    const responds = (other: RuntimeBackend) =>
-      isInUse(ctx.snapshot, pool, other, nowMs) && !isSilent(other, nowMs);
-    if (pool.backends.some(responds)) reportSymptom(ctx, pool, backend.id, 'timeout');
-    else if (pool.config.fallbackPool !== undefined) reportSymptom(ctx, pool, backend.id, 'inconclusive');
   }
 
   #fail(failure: AttemptFailure): void {

@@ -85,7 +85,7 @@ it('dates an outage by the health status, which a new isolate has too, or by its
   const pool = edge.poolNow();
   const [, , c, d] = pool.backends;
   for (const id of 'bcd') edge.setHealth(id, 'unhealthy', 2_000);
-  c?.state.downtime.recordFailure(1_000);
+  for (const at of [1_000, 25_000]) c?.state.downtime.recordFailure(at);
   if (d) d.state.lastResponseAt = 40_000;
   pool.state.outliers.eject('e', 50_000);
   const since = pool.backends.map((one) => downSince(edge.snapshotNow(), pool, one, 50_000));

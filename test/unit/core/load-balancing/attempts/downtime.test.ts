@@ -24,13 +24,18 @@ it('holds nobody back for a trial that is slow', () => {
   expect(trials(400)).toEqual([250, 500, 750, 800, 850]);
 });
 
-it('counts from the first failure, until a response or a long pause', () => {
+it('counts from the first failure, until a response, a recovery or a long pause', () => {
   const downtime = new Downtime();
   const sinceAfterFailure = (nowMs: number) => {
     downtime.recordFailure(nowMs);
     return downtime.since(nowMs);
   };
-  expect([5, 50_000, 100_000, 200_000].map(sinceAfterFailure)).toEqual([5, 5, 5, 200_000]);
-  downtime.recordResponse();
+  expect([5, 25_000, 50_000, 200_000].map(sinceAfterFailure)).toEqual([5, 5, 5, 200_000]);
+  const sinceWith = (healthySince: number) => {
+    downtime.recordFailure(healthySince + 2, healthySince);
+    return downtime.since(healthySince + 2);
+  };
+  expect([199_999, 210_000].map(sinceWith)).toEqual([200_000, 210_002]);
+  downtime.recordUp();
   expect([downtime.since(200_000), downtime.isWorthTrying(200_000)]).toEqual([null, true]);
 });

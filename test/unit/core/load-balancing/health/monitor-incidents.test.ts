@@ -43,7 +43,7 @@ describe('a symptom', () => {
     ['timeout', 'timeout', 'unhealthy'],
     [404, 500, 'healthy'],
     [404, 'timeout', 'healthy'],
-    ['inconclusive', 'timeout', 'healthy'],
+    ['timeout', 500, 'healthy'],
   ])('%s, with a probe that gets %s, leaves the backend %s', (symptom, status, state) => {
     const probe = monitor({ fall: 3 });
     probe('a', 200);
