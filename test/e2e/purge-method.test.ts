@@ -116,7 +116,7 @@ describe('a purge with a token', () => {
     expect(await page()).toBe(true);
     expect(`${(await send('PURGE', 'closed.test/b', BEARER)).body}`).toBe('purged behind');
     expect(await page()).toBe(false);
-    expect(forwarded('/b')).toEqual(['PURGE /b\nAuthorization: Basic b3du', 'PURGE /b', 'PURGE /b']);
+    expect(forwarded('/b')).toEqual(['PURGE /b\nauthorization: Basic b3du', 'PURGE /b', 'PURGE /b']);
   });
 
   it("returns the edge's error instead of the origin's 200 if the edge's own purge fails", async () => {
@@ -136,7 +136,7 @@ describe('a purge with a token', () => {
 
   it('is left to a route that names the method', async () => {
     await send('PURGE', 'own.test/varnish/c', { authorization: 'Bearer of-the-origin' });
-    expect(forwarded('/varnish/c')).toEqual(['PURGE /varnish/c\nAuthorization: Bearer of-the-origin']);
+    expect(forwarded('/varnish/c')).toEqual(['PURGE /varnish/c\nauthorization: Bearer of-the-origin']);
     expect(await statusOf('PURGE', 'own.test/c', { authorization: 'Bearer of-the-origin' })).toBe(401);
   });
 });

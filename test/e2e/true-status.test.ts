@@ -44,7 +44,7 @@ async function startSite(alerts: readonly string[] = []): Promise<Product> {
           untimed: { backends, timeouts: { attemptMs: 1_000, idleMs: 0 } },
           patient: { backends, timeouts: { attemptMs: 600_000, idleMs: 600_000 } },
           'patient-piped': { backends, timeouts: { attemptMs: 600_000, idleMs: 0 } },
-          dead: { backends: [{ id: 'gone', url: gone }] },
+          dead: { backends: [{ id: 'gone', url: gone }], retry: { waitMs: 0 } },
         },
         routes: [
           { id: 'proxied', match: { paths: ['/proxied/*'] }, pool: 'timed' },
@@ -280,7 +280,7 @@ describe('a site with few failures', () => {
           pools: {
             web: { backends, health: { path: '/up' }, strategy: { type: 'round-robin' } },
             api: { backends },
-            dead: { backends: [{ id: 'gone', url: gone }] },
+            dead: { backends: [{ id: 'gone', url: gone }], retry: { waitMs: 0 } },
           },
           routes: [
             { ...route('shop', 'web'), cache: { enabled: true } },
