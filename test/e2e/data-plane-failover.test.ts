@@ -303,6 +303,19 @@ describe.each<[string, Pool]>([
     },
   );
 
+  it('costs no GET if only its retests pass', async () => {
+    const [a, , sorry] = await apps();
+    await serve({ backends: backends(a), fallbackPool: second(), ...more }, { backends: backends(sorry) });
+    a.reset();
+    a.script({ when: ['Cookie: session=1'], answer: '503\nRetry-After: 3600' });
+    const signedIn = { headers: { cookie: 'session=1' } };
+    const failed = () => a.ledger.entries().filter(({ status }) => status === 503).length;
+    await inTurn(5, signedIn);
+    const results = new Set();
+    await waitUntil(async () => results.add(await visit(signedIn)) && failed() >= 7);
+    expect(results).toEqual(new Set(['sorry']));
+  });
+
   it('keeps serving reads while only writes get 500', async () => {
     const [a, , sorry] = await apps();
     await serve({ backends: backends(a), fallbackPool: second(), ...more }, { backends: backends(sorry) });

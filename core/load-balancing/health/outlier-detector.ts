@@ -180,6 +180,12 @@ export class OutlierDetector {
     this.#endEjection(backend, nowMs, TRIALS);
   }
 
+  /** True if only a retest has ended its ejection, and too few requests have confirmed that. O(1). */
+  isOnTrial(backend: string, nowMs: number): boolean {
+    const ejection = this.#stats.get(backend)?.ejection;
+    return !!ejection && ejection.trials > 0 && nowMs < ejection.until;
+  }
+
   /** How often in a row the backend has passed a retest, and then failed its trial. O(1). */
   relapsesOf(backend: string): number {
     return this.#stats.get(backend)?.relapses ?? 0;
@@ -198,7 +204,7 @@ export class OutlierDetector {
   #resumeEjection(backend: string, nowMs: number, isUsable: IsUsable): Detection | null {
     const stats = this.#statsOf(backend);
     const { ejection } = stats;
-    if (!ejection?.trials || nowMs >= ejection.until) return null;
+    if (!ejection || !this.isOnTrial(backend, nowMs)) return null;
     // Without a fallback pool, the backend has come back because the others do no better.
     if (!this.#traits.hasFallback || !this.hasAlternative(backend, nowMs, isUsable)) return null;
     const { cause, until } = ejection;

@@ -185,6 +185,14 @@ export const INCIDENTS: readonly Incident[] = [
     play: restartAll,
   },
   {
+    name: 'fallback-roll',
+    summary: 'with a fallback pool: rolling deploy of both backends, the next as soon as one is up',
+    size: 2,
+    feature: 'fallback',
+    goal: 'no request lost',
+    play: ({ primaries }) => roll(primaries),
+  },
+  {
     name: 'standby-500',
     summary: 'with a standby: the primary answers 500 but passes its probes, for 12 s',
     size: 1,

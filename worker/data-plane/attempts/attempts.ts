@@ -42,6 +42,7 @@ export class Attempts {
   /** The attempts that do not count toward `attemptsMax`, since no backend has worked on them. */
   #uncounted = 0;
   #refused = NEVER_REFUSED;
+  #isOnTrial = false;
   /** When the wait for a backend ends; epoch ms. Null until it begins. */
   #waitEndsAt: number | null;
   /** Set if the request may have waited for another's fetch already, which counts; epoch ms. */
@@ -72,6 +73,7 @@ export class Attempts {
     const { pool } = this;
     const ctx = this.#ctx;
     this.#tried.push(permit.index);
+    this.#isOnTrial = pool.state.outliers.isOnTrial(permit.backend.id, permit.acquiredAt);
     const kind = this.#earlier + this.#tried.length === 1 ? 'first' : 'retry';
     const { hedge, retry } = this.#firstPool.config;
     const isHedged = hedge.enabled && pool === this.#firstPool && !ctx.isUpgrade;
@@ -94,12 +96,13 @@ export class Attempts {
     const { end } = attempt;
     const nowMs = edge.now();
     const result: AttemptResult = isRefused ? { type: 'refused' } : resultOf(attempt, nowMs);
-    // A refused request leaves a pool whose backends are healthy but busy, so all count as tried.
+    // A refused request leaves a pool whose backends are healthy but busy, so all count as tried. After a failed
+    // trial, the others are on trial too.
     const fallBack = fallbackAfter(
       edge,
       ctx,
       pool,
-      isRefused ? [...pool.backends.keys()] : this.#tried,
+      isRefused || this.#isOnTrial ? [...pool.backends.keys()] : this.#tried,
       nowMs,
     );
     const isUnreachable = end.type === 'failed' && end.reach !== undefined;
@@ -176,6 +179,7 @@ export class Attempts {
       notRepeatable: this.#notRepeatableReason,
       isUnsent: failure?.reach === 'unsent' && canResend(this.#outbound.body),
       isOutsideBudget: isExempt || failure?.reach !== undefined || failure?.isPassedOver === true,
+      wasOnTrial: this.#isOnTrial,
       budgetLeft: state.retryBudget.remaining(nowMs),
       refusalPolicy: this.pool.config.refusals,
       refused: this.#refused,
