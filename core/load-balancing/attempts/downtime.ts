@@ -3,6 +3,8 @@
 
 /** After a failed connection, and again after the next trial has begun, other waiting requests hold back this long. */
 const TRIAL_MS = 250;
+/** A larger pool gets no more trials in all than one of this size. */
+const POOL_SIZE_MAX = 16;
 /** A failure after such a pause begins a new downtime, since the backend may have been back in between. */
 const FORGOTTEN_MS = 30_000;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -35,8 +37,9 @@ export class Downtime {
     return nowMs - this.#failedAt < FORGOTTEN_MS ? this.#since : null;
   }
 
-  isWorthTrying(nowMs: number): boolean {
-    return this.since(nowMs) === null || nowMs - Math.max(this.#failedAt, this.#trialAt) >= TRIAL_MS;
+  isWorthTrying(nowMs: number, poolSize = 1): boolean {
+    const pauseMs = TRIAL_MS * Math.max(1, poolSize / POOL_SIZE_MAX);
+    return this.since(nowMs) === null || nowMs - Math.max(this.#failedAt, this.#trialAt) >= pauseMs;
   }
 }
 

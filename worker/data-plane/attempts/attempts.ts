@@ -45,8 +45,8 @@ export class Attempts {
   #isOnTrial = false;
   /** When the wait for a backend ends; epoch ms. Null until it begins. */
   #waitEndsAt: number | null;
-  /** Set if the request may have waited for another's fetch already, which counts; epoch ms. */
-  readonly #waitingSince: number | null;
+  /** The time before its first fetch, in which the request may have waited for another's. */
+  readonly #waitedMs: number;
 
   constructor(
     ctx: RequestContext,
@@ -62,7 +62,7 @@ export class Attempts {
     this.#notRepeatableReason = notRepeatableReason;
     this.#waitEndsAt = mayWait ? null : 0;
     const isFirstFetch = outbound.body === null && ctx.state.attempts === 0 && !ctx.state.isBackground;
-    this.#waitingSince = isFirstFetch ? ctx.startedAt : null;
+    this.#waitedMs = isFirstFetch ? ctx.edge.now() - ctx.startedAt : 0;
   }
 
   get #sent(): number {
@@ -144,7 +144,7 @@ export class Attempts {
     const own = ctx.isAuthRequest ? null : edge.pools.get(snapshot, ctx.splitPool ?? route.pool ?? '');
     const home = own ?? this.#firstPool;
     const { retry, timeouts } = home.config;
-    const endsAt = (this.#waitingSince ?? edge.now()) + Math.min(retry.waitMs, timeouts.totalMs);
+    const endsAt = edge.now() - this.#waitedMs + Math.min(retry.waitMs, timeouts.totalMs);
     this.#waitEndsAt ??= failsOver(retry) ? Math.min(endsAt, deadlineAt) : 0;
     const found = await awaitBackend(ctx, home, this.#waitEndsAt, heldBytesOf(body));
     return found && this.#enter(found);

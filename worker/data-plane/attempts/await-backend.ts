@@ -39,12 +39,16 @@ export function reachableBackend(
 ): Destination | null {
   const avoidedIn = (pool: RuntimePool) =>
     pool.backends.flatMap(({ state }, index) =>
-      state.downtime.isWorthTrying(nowMs) && !(pool === from && tried.includes(index)) ? [] : index,
+      state.downtime.isWorthTrying(nowMs, pool.backends.length) && !(pool === from && tried.includes(index))
+        ? []
+        : index,
     );
   const route = fallbackAfter(ctx.edge, ctx, from, avoidedIn(from), nowMs);
   for (const fallBack of route === null ? [null] : [route, null]) {
     const pool = fallBack?.pool ?? from;
-    const permit = acquirePermit(ctx, pool, avoidedIn(pool), nowMs);
+    const avoided = avoidedIn(pool);
+    if (avoided.length === pool.backends.length) continue;
+    const permit = acquirePermit(ctx, pool, avoided, nowMs);
     if (permit.type !== 'backend') continue;
     permit.backend.state.downtime.recordTrial(nowMs);
     return { permit, pool, fallBack };

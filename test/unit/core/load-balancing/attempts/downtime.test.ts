@@ -3,12 +3,12 @@ import { expect, it } from 'vitest';
 import { Downtime } from '../../../../../core/load-balancing/attempts/downtime.ts';
 
 /** When requests that poll every 50 ms try a backend, which accepts connections again at `backAt`. */
-function trials(backAt: number): number[] {
+function trials(backAt: number, poolSize = 2): number[] {
   const downtime = new Downtime();
   downtime.recordFailure(0);
   const times: number[] = [];
   for (let nowMs = 0; nowMs <= 850; nowMs += 50) {
-    if (!downtime.isWorthTrying(nowMs)) continue;
+    if (!downtime.isWorthTrying(nowMs, poolSize)) continue;
     times.push(nowMs);
     downtime.recordTrial(nowMs);
     if (nowMs < backAt) downtime.recordFailure(nowMs);
@@ -16,8 +16,9 @@ function trials(backAt: number): number[] {
   return times;
 }
 
-it('tries a backend that is down four times a second', () => {
+it('tries a backend that is down four times a second, and less often in a large pool', () => {
   expect(trials(Infinity)).toEqual([250, 500, 750]);
+  expect(trials(Infinity, 32)).toEqual([500]);
 });
 
 it('holds nobody back for a trial that is slow', () => {
