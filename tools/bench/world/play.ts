@@ -4,7 +4,7 @@ import { billOfAccount } from '../../cost/bill.ts';
 import { startMeter } from '../../cost/measure/testbed.ts';
 import { CACHE_MS, REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
 import type { ObjectCalls, RequestOutcome, WorldResult } from '../../cost/meter/world-protocol.ts';
-import { quantile } from '../support/statistics.ts';
+import { mean, quantile, sum } from '../support/statistics.ts';
 import { runOf, type Site } from './traffic.ts';
 
 export interface Hits {
@@ -22,13 +22,20 @@ export interface ObjectLoad extends Omit<ObjectCalls, 'byMethod'> {
   readonly byMethod: readonly (readonly [method: string, perSecond: number])[];
 }
 
-export interface WorldRunResult {
+export interface WorldRunResult extends Pick<WorldResult, 'originRequests' | 'probes'> {
   readonly rps: number;
   readonly isolates: number;
   /** Simulated seconds after the warm-up. All counts are of these. */
   readonly seconds: number;
   readonly requests: number;
   readonly failed: number;
+  /** Requests that took a second or more, failed ones included. */
+  readonly slow: number;
+  /** Of all requests, so that one more round trip shows even if few take it. */
+  readonly meanMs: number;
+  /** At all objects, alarms included. */
+  readonly objectCalls: number;
+  readonly rowsWritten: number;
   readonly hits: Hits;
   readonly popularHits: Hits;
   readonly hitsByRegion: readonly (Hits & { readonly region: SimulatedRegion })[];
@@ -39,6 +46,7 @@ export interface WorldRunResult {
 }
 
 export const POPULAR_PAGES = 10;
+const SLOW_MS = 1_000;
 
 interface ObservedRequest {
   readonly region: SimulatedRegion;
@@ -50,7 +58,9 @@ interface ObservedRequest {
 export async function play(site: Site, config: ConfigDocument, seed: number): Promise<WorldRunResult> {
   const run = runOf(site, seed);
   const meter = await startMeter('tools/cost/meter/world-worker.ts', config);
-  const { answers, objects, account } = await meter.post<WorldResult>('world', run).finally(meter.stop);
+  const { answers, objects, account, originRequests, probes } = await meter
+    .post<WorldResult>('world', run)
+    .finally(meter.stop);
   const seen = run.visits.flatMap(([atMs, isolate, target], i): ObservedRequest[] => {
     if (atMs < run.fromMs) return [];
     const [outcome, waitMs] = answers[i] as WorldResult['answers'][number];
@@ -63,6 +73,12 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     seconds,
     requests: seen.length,
     failed: seen.filter(({ outcome }) => outcome === 'failed').length,
+    slow: seen.filter(({ waitMs }) => waitMs >= SLOW_MS).length,
+    meanMs: mean(seen.map(({ waitMs }) => waitMs)),
+    originRequests,
+    probes,
+    objectCalls: sum(account.work.map(({ calls }) => calls)),
+    rowsWritten: sum(account.work.map(({ rowsWritten }) => rowsWritten)),
     hits: hitsAmong(seen),
     popularHits: hitsAmong(seen.filter(({ target }) => target < POPULAR_PAGES)),
     hitsByRegion: REGION_NAMES.map((region) => ({
@@ -91,5 +107,5 @@ function loadOf({ byMethod, ...object }: ObjectCalls, seconds: number): ObjectLo
   const rates = Object.entries(byMethod)
     .map(([method, calls]) => [method, calls / seconds] as const)
     .sort(([, a], [, b]) => b - a);
-  return { ...object, perSecond: rates.reduce((sum, [, rate]) => sum + rate, 0), byMethod: rates };
+  return { ...object, perSecond: sum(rates.map(([, rate]) => rate)), byMethod: rates };
 }

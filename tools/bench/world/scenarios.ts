@@ -5,21 +5,11 @@ import { MEASURED_CONFIG } from '../../cost/measure/events.ts';
 import { readMeasured } from '../../cost/measure/measured-file.ts';
 import { DATA_CENTERS } from '../../cost/meter/geography.ts';
 import { DEFAULT_TRAFFIC } from '../../cost/traffic.ts';
-import { type NumberRow, row } from '../report/number-row.ts';
-import { POPULAR_PAGES, type WorldRunResult } from './play.ts';
-import type { Page, Site } from './traffic.ts';
-
-export interface ScenarioContext {
-  readonly quick: boolean;
-  /** Each call adds a run to the report. */
-  play(site: Site, config?: ConfigDocument): Promise<WorldRunResult>;
-}
-
-export interface Scenario {
-  readonly name: string;
-  readonly summary: string;
-  run(context: ScenarioContext): Promise<NumberRow[]>;
-}
+import { row } from '../report/number-row.ts';
+import { BACKEND_SCENARIOS } from './backend-scenarios.ts';
+import { POPULAR_PAGES } from './play.ts';
+import { PAGE, pagesOf, type Scenario, SITE } from './scenario.ts';
+import type { Site } from './traffic.ts';
 
 /** Cloudflare's soft limit for one object (durable-objects/platform/limits). */
 const CALLS_MAX = 1_000;
@@ -27,12 +17,7 @@ const CEILING_GOAL = 100_000;
 /** A run takes minutes at this rate. */
 const CEILING_RPS = 50_000;
 
-const PAGE: Page = { maxAge: 3_600, bytes: 8_000, takesMs: 100 };
-const pagesOf = (count: number, page: Partial<Page> = {}): Page[] =>
-  Array.from({ length: count }, () => ({ ...PAGE, ...page }));
-
 const LONG_BOUNDS = { boundMs: 60_000, configMs: 60_000 };
-const SITE = { dataCenters: DATA_CENTERS, postShare: 0, warmUpSeconds: 10 };
 
 function inMemory(quick: boolean): Site {
   const count = quick ? 10 : 200;
@@ -164,4 +149,5 @@ export const SCENARIOS: readonly Scenario[] = [
       ];
     },
   },
+  ...BACKEND_SCENARIOS,
 ];

@@ -10,13 +10,15 @@ export interface Page {
   readonly takesMs: number;
 }
 
-export interface Site {
+export interface Site extends Pick<WorldRun, 'backendFaults'> {
   readonly rps: number;
   readonly dataCenters: number;
   /** The most popular first. */
   readonly pages: readonly Page[];
   /** Each isolate reads this many of the first pages when it starts. */
   readonly preloaded: number;
+  /** An isolate is replaced after this many requests, by one that preloads nothing. Default: never. */
+  readonly isolateRequests?: number;
   /** The share of requests that post a form, to a URL that is no page. */
   readonly postShare: number;
   /** At least 10, since isolates start until then. */
@@ -31,7 +33,7 @@ const STARTS_WITHIN_MS = 5_000;
 const CLIENTS_OF_CENTER = 1_000;
 
 export function runOf(site: Site, seed: number): WorldRun {
-  const { rps, pages, preloaded, postShare, warmUpSeconds, seconds } = site;
+  const { rps, pages, preloaded, postShare, warmUpSeconds, seconds, backendFaults = [] } = site;
   const random = seededRandom(seed);
   const untilMs = 1_000 * (warmUpSeconds + seconds);
   const nextPage = chooser(zipfShares(pages.length), random);
@@ -47,10 +49,13 @@ export function runOf(site: Site, seed: number): WorldRun {
     const isolates = isolatesFor(rps * share);
     const gapMs = () => (-1_000 * Math.log(1 - random.next()) * isolates) / (rps * share);
     for (let i = 0; i < isolates; i++) {
-      const isolate = centers.push(center) - 1;
+      let isolate = centers.push(center) - 1;
+      let served = 0;
       const startMs = FIRST_START_MS + random.next() * STARTS_WITHIN_MS;
       for (let page = 0; page < preloaded; page++) addRequest(startMs, isolate, page);
       for (let atMs = startMs + gapMs(); atMs < untilMs; atMs += gapMs()) {
+        if (served === site.isolateRequests) [isolate, served] = [centers.push(center) - 1, 0];
+        served++;
         addRequest(atMs, isolate, random.next() < postShare ? pages.length : nextPage());
       }
     }
@@ -63,7 +68,7 @@ export function runOf(site: Site, seed: number): WorldRun {
     { method: 'POST', url: 'https://shop.test/cached/form' },
   ];
   requests.sort(([a], [b]) => a - b);
-  return { seed, centers, targets, visits: requests, fromMs: 1_000 * warmUpSeconds, untilMs };
+  return { seed, centers, targets, visits: requests, fromMs: 1_000 * warmUpSeconds, untilMs, backendFaults };
 }
 
 function chooser(shares: readonly number[], random: Random): () => number {

@@ -1,8 +1,11 @@
 // The world lab's report as text.
 import { DATA_CENTERS, HOME, roundTripMs } from '../../cost/meter/geography.ts';
 import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
+import { sum } from '../support/statistics.ts';
 import type { Hits, ObjectLoad } from './play.ts';
 import type { WorldReport } from './run-world.ts';
+
+type Run = WorldReport['runs'][number];
 
 const METHODS_SHOWN = 3;
 const OBJECTS_SHOWN = 8;
@@ -12,13 +15,61 @@ export function worldTable({ environment, runs, numbers }: WorldReport): string 
     `World, simulated: ${DATA_CENTERS} data centers, assumed round trips, no CPU time and no queues. Origin and home are in ${HOME}.`,
     // No figure depends on the machine's load.
     environmentText({ ...environment, loadBefore: 0 }),
-    ...runs.flatMap(runText),
+    ...[...new Set(runs.map(({ scenario }) => scenario))].flatMap((name) =>
+      scenarioText(runs.filter(({ scenario }) => scenario === name)),
+    ),
     '',
     numbersTable(numbers),
   ].join('\n');
 }
 
-function runText(run: WorldReport['runs'][number]): string[] {
+function scenarioText(runs: readonly Run[]): string[] {
+  const [first] = runs;
+  if (first?.variant === undefined) return runs.flatMap(runText);
+  return [
+    '',
+    `${first.scenario} (simulated): ${first.summary}`,
+    tableOf(
+      [
+        '',
+        'isolates',
+        'requests',
+        'hits',
+        'failed',
+        '≥ 1 s',
+        'mean ms',
+        'to origin',
+        '% by backend',
+        'object calls',
+        'rows written',
+        '$ a month',
+      ],
+      runs.map(variantCells),
+    ),
+  ];
+}
+
+function variantCells(run: Run): string[] {
+  const counts = Object.entries(run.originRequests).sort(([a], [b]) => a.localeCompare(b));
+  const all = sum(counts.map(([, count]) => count));
+  const shares = counts.map(([host, count]) => `${host.split('.')[0]} ${Math.round((100 * count) / all)}`);
+  return [
+    run.variant,
+    run.isolates,
+    run.requests,
+    run.hits.count,
+    run.failed,
+    run.slow,
+    run.requests > 0 ? run.meanMs.toFixed(0) : '',
+    all,
+    shares.join(', '),
+    run.objectCalls,
+    run.rowsWritten,
+    run.bill.total.toFixed(2),
+  ].map(String);
+}
+
+function runText(run: Run): string[] {
   const { scenario, summary, rps, isolates, seconds, requests, failed, bill } = run;
   const charged = [...bill.lines, ...bill.floor].filter(({ dollars }) => dollars > 0);
   return [

@@ -4,9 +4,7 @@ import { type Random, seededRandom } from '../../../core/random.ts';
 import { currentAttribution } from './attribution.ts';
 import { HOME, hostOf, regionOf, roundTripMs, type SimulatedRegion } from './geography.ts';
 import type { ObjectCall } from './metered-env.ts';
-import { mockOriginResponse } from './origin.ts';
 import { currentCenter } from './platform.ts';
-import { isVersioned, versionedResponse } from './versioned-page.ts';
 import { now, pause, START_MS } from './virtual-time.ts';
 import type { NetworkFaults, ObjectCalls } from './world-protocol.ts';
 
@@ -35,7 +33,7 @@ function currentRegion(): SimulatedRegion {
   return center === undefined ? HOME : regionOf(center);
 }
 
-async function travel<T>(to: SimulatedRegion, arrive: () => T | Promise<T>): Promise<T> {
+export async function travel<T>(to: SimulatedRegion, arrive: () => T | Promise<T>): Promise<T> {
   if (!hasLatency) return arrive();
   const oneWayMs = roundTripMs(currentRegion(), to) / 2;
   await pause(oneWayMs);
@@ -95,17 +93,6 @@ function asSent(argument: unknown): unknown {
   } catch {
     return argument;
   }
-}
-
-/** The origin is in the home region, and responds after the delay that `takesMs` in the query gives. */
-export function fetchFromOrigin(input: RequestInfo | URL, init?: RequestInit): Promise<Response> {
-  const url = new URL(input instanceof Request ? input.url : input);
-  return travel(HOME, async () => {
-    const takesMs = Number(url.searchParams.get('takesMs'));
-    if (takesMs > 0) await pause(takesMs);
-    if (!isVersioned(url.href)) return mockOriginResponse(url);
-    return versionedResponse(url, new Request(input, init).headers.get('range'));
-  });
 }
 
 /** The objects that were called since the last time. */

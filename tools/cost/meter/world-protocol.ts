@@ -28,6 +28,15 @@ export interface NetworkFaults {
   }[];
 }
 
+/** A backend responds with 500, never responds, or works ten times as long. Its health checks still pass. */
+export interface BackendFault {
+  readonly host: string;
+  readonly type: 'failing' | 'hanging' | 'slow';
+  readonly fromMs: number;
+  /** Default: it lasts. */
+  readonly untilMs?: number;
+}
+
 export interface WorldRun {
   readonly seed: number;
   /** The data center of each isolate. */
@@ -39,6 +48,7 @@ export interface WorldRun {
   readonly fromMs: number;
   readonly untilMs: number;
   readonly faults?: NetworkFaults;
+  readonly backendFaults?: readonly BackendFault[];
 }
 
 /** `failed`: an error, or no response. `passed`: any other response that is no hit. */
@@ -62,4 +72,8 @@ export interface WorldResult {
   /** These are without the warm-up. */
   readonly objects: readonly ObjectCalls[];
   readonly account: Account;
+  /** The requests that edges sent to each backend, by its host. */
+  readonly originRequests: Readonly<Record<string, number>>;
+  /** The requests that objects sent to backends. */
+  readonly probes: number;
 }

@@ -6,11 +6,12 @@ import type { Edge } from '../../../worker/isolate/edge.ts';
 import { serve } from '../../../worker/serve.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { takeAccount } from './account.ts';
+import { enableBackendFaults, fetchFromOrigin, takeOriginRequests } from './backends.ts';
 import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
 import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
-import { deliverCall, enableFaults, enableLatency, fetchFromOrigin, takeObjectCalls } from './network.ts';
+import { deliverCall, enableFaults, enableLatency, takeObjectCalls } from './network.ts';
 import { enableCacheLatency, inCenter, installFakeCaches, installSeededRandom } from './platform.ts';
 import { isVersioned } from './versioned-page.ts';
 import { advanceTo, now, recordActivity, START_MS, useTimeSteps } from './virtual-time.ts';
@@ -23,8 +24,8 @@ installFakeCaches();
 installSeededRandom(0);
 globalThis.fetch = fetchFromOrigin as typeof fetch;
 
-/** A request that has no response this long after the end has failed. */
-const TIMEOUT_MS = 30_000;
+/** A request that has no response this long after the end has failed. It outlasts a backend's timeout and a retry. */
+const TIMEOUT_MS = 60_000;
 
 export default {
   async fetch(request, env, context) {
@@ -44,11 +45,18 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   enableLatency();
   enableCacheLatency();
   if (run.faults) enableFaults(run.faults, seed);
+  enableBackendFaults(run.backendFaults ?? []);
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
-  const edges: Edge[] = [];
-  /** An isolate begins with its first request. */
-  const edgeAt = (isolate: number) => (edges[isolate] ??= separateEdge(meteredEnv({ ...worldwide })));
+  const edges = new Map<number, Edge>();
+  const lastVisits = new Map(visits.map(([, isolate], number) => [isolate, number]));
+  /** An isolate begins with its first request, and ends with the background work of its last. */
+  const edgeFor = (isolate: number, number: number): Edge => {
+    const edge = edges.get(isolate) ?? separateEdge(meteredEnv({ ...worldwide }));
+    if (lastVisits.get(isolate) === number) edges.delete(isolate);
+    else edges.set(isolate, edge);
+    return edge;
+  };
   const results = visits.map((): [RequestOutcome, number] => ['failed', TIMEOUT_MS]);
   const contents = visits.map((): WorldResult['contents'][number] => null);
   let [sent, ended] = [0, 0];
@@ -57,7 +65,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
     const center = centers[isolate] as number;
     const request = requestOf(targets[target] as WorldTarget, center, client);
     try {
-      const response = await inCenter(center, () => serve(request, edgeAt(isolate), context));
+      const response = await inCenter(center, () => serve(request, edgeFor(isolate, number), context));
       const body = new Uint8Array(await response.arrayBuffer());
       const versions = response.ok && isVersioned(request.url) ? [...new Set(body)] : [];
       contents[number] = { status: response.status, versions };
@@ -78,7 +86,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   const countUntil = async (ms: number) => {
     // The instant itself belongs to the next second.
     await advanceTo(START_MS + ms - 1, [...due, visitors]);
-    return { objects: takeObjectCalls(), account: takeAccount() };
+    return { objects: takeObjectCalls(), account: takeAccount(), ...takeOriginRequests() };
   };
 
   await countUntil(fromMs);
