@@ -12,16 +12,12 @@ import { type Fields, fieldValue } from '../http/fields.ts';
 export const UNCACHED = { cacheTtlByStatus: { '100-599': -1 } } as const;
 
 /**
- * Set in addition for a request with a range or a condition. A TTL applies only to the response: the cache would still
- * ask the origin for the whole file, if it has a known extension (cache/reference/range-requests). The runtime turns
- * `cache: 'no-store'` into this (workerd, api/http.c++), but also adds `Cache-Control: no-cache`, to which Express and
- * other origins never respond with 304.
+ * Set in every fetch that passes the zone. A TTL applies only to the response. For a file with a known extension, the
+ * cache would still change the request: it drops ranges and conditions, and turns a HEAD into a GET
+ * (cache/reference/range-requests, cache/concepts/cache-behavior). The runtime turns `cache: 'no-store'` into this level
+ * (workerd, api/http.c++), but also adds `Cache-Control: no-cache`, to which Express and other origins never respond with 304.
  */
-export const BYPASSED = { cacheLevel: 'bypass' } as const;
-
-export function hasRangeOrCondition(fields: Fields): boolean {
-  return fields.some(([name]) => name === 'range' || name.startsWith('if-'));
-}
+export const BYPASSED = { ...UNCACHED, cacheLevel: 'bypass' } as const;
 
 /**
  * Values of CF-Cache-Status (cache/concepts/cache-responses). With EXPIRED, MISS, BYPASS or DYNAMIC the response came

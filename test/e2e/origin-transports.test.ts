@@ -84,6 +84,18 @@ describe('a request', () => {
     },
   );
 
+  it.each([
+    ['proxied', 'HEAD'],
+    ['renamed', 'HEAD'],
+    // The cache of another zone cannot be bypassed.
+    ['caching', 'GET'],
+  ] as const)('with HEAD for a .zip reaches the backend "%s" as a %s', async (name, method) => {
+    originOf(name).script({ answer: '200\nCache-Control: no-store\n\nfile' });
+    expect((await send(name, { method: 'HEAD', path: '/backup.zip' })).status).toBe(200);
+    const entries = originOf(name).ledger.entries({ on: '* /backup.zip' });
+    expect(entries.map((entry) => entry.method)).toEqual([method]);
+  });
+
   it('that needs a socket does not eject a healthy backend if no socket opens', async () => {
     const ids = ['one', 'two'];
     const url = `http://${BACKENDS.proxied.name}`;

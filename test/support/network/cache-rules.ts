@@ -25,7 +25,7 @@ export function isCacheable(
   options: CfCacheOptions,
   isEverything: boolean,
 ): boolean {
-  if (method !== 'GET' || options.cacheLevel === 'bypass') return false;
+  if ((method !== 'GET' && method !== 'HEAD') || options.cacheLevel === 'bypass') return false;
   const path = target.split('?', 1)[0] ?? '';
   return (
     isEverything ||

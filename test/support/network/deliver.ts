@@ -8,6 +8,8 @@ import { NO_HEAD_IN_TIME, PlatformError, platformErrorOf } from './platform-erro
 
 export interface Delivery {
   readonly port: number;
+  /** Default: that of the request. */
+  readonly method?: string;
   readonly target: string;
   readonly fields: readonly FieldLine[];
   readonly headWithinMs?: number;
@@ -26,13 +28,13 @@ const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY
 export function deliver(
   request: IncomingMessage,
   response: ServerResponse,
-  { port, target, fields, headWithinMs }: Delivery,
+  { port, method, target, fields, headWithinMs }: Delivery,
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const sent = httpRequest({
       host: HOST,
       port,
-      method: request.method,
+      method: method ?? request.method,
       path: target,
       headers: edited(endToEnd(fields), { Connection: 'keep-alive' }).flat(),
       agent,

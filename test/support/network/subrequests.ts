@@ -75,6 +75,8 @@ export async function serveSubrequest(
     const fields = subrequestFields(request, host);
     const originResponse = await deliver(request, response, {
       port: host.port,
+      // The cache fetches the whole file for a HEAD too (cache/concepts/cache-behavior).
+      method: cacheable ? 'GET' : method,
       target,
       fields: cacheable ? without(fields, CONDITIONS) : fields,
       headWithinMs: context.behaviour.headWithinMs,

@@ -24,7 +24,7 @@ describe('an incoming URL', () => {
 });
 
 describe('the cache of a zone', () => {
-  it('decides by the extension of a GET, unless the Worker overrides that', () => {
+  it('decides by the extension of a GET or HEAD, unless the Worker overrides that', () => {
     const takesPart = (method: string, target: string, cfOptions = {}, isEverything = false) =>
       isCacheable(method, target, cfOptions, isEverything);
     expect([takesPart('GET', '/a.css?x'), takesPart('GET', '/robots.txt')]).toEqual([true, true]);
@@ -33,7 +33,8 @@ describe('the cache of a zone', () => {
       false,
       false,
     ]);
-    expect([takesPart('HEAD', '/a.css'), takesPart('GET', '/a.css', { cacheLevel: 'bypass' })]).toEqual([
+    expect(takesPart('HEAD', '/a.css')).toBe(true);
+    expect([takesPart('POST', '/a.css'), takesPart('GET', '/a.css', { cacheLevel: 'bypass' })]).toEqual([
       false,
       false,
     ]);

@@ -2,12 +2,7 @@
 // instead of the backend, the attempt fails.
 import { fieldValue } from '../../../core/http/fields.ts';
 import { errorBytesToRead } from '../../../core/origins/error-code.ts';
-import {
-  BYPASSED,
-  hasRangeOrCondition,
-  isFromPlatformCache,
-  UNCACHED,
-} from '../../../core/origins/platform-cache.ts';
+import { BYPASSED, isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../../core/origins/platform-failure.ts';
 import {
   adviceOnHost,
@@ -25,7 +20,7 @@ import { fetchInput } from './streamed-body.ts';
 export async function sendByFetch(
   origin: OriginRequest,
   base = origin.backend.origin,
-  cf: RequestInitCfProperties = UNCACHED,
+  cf: RequestInitCfProperties = BYPASSED,
 ): Promise<OriginResponse> {
   const { request, backend, target, fields, body, sentAt, signal } = origin;
   const [input, content] = fetchInput(base + target, origin);
@@ -35,7 +30,7 @@ export async function sendByFetch(
     redirect: 'manual',
     // Keeps the body's bytes: they are neither decoded here nor encoded again for the client.
     encodeResponseBody: 'manual',
-    cf: hasRangeOrCondition(fields) ? { ...cf, ...BYPASSED } : cf,
+    cf,
     signal,
     ...content,
   } as const;
@@ -62,7 +57,7 @@ export async function sendByFetch(
  */
 export async function sendRenamed(origin: OriginRequest): Promise<OriginResponse> {
   const { backend, host = '' } = origin;
-  const cf = { ...UNCACHED, resolveOverride: hostnameOf(backend.origin) };
+  const cf = { ...BYPASSED, resolveOverride: hostnameOf(backend.origin) };
   try {
     const response = await sendByFetch(origin, renamedOrigin(backend.origin, host), cf);
     if (!isLoop(response)) return response;
