@@ -1,4 +1,5 @@
 // Writes to a client with backpressure, and gives up on a client that has stopped reading.
+import { ExpiringPermits } from '../core/load-balancing/attempts/expiring-permits.ts';
 import { stallLimitMs } from '../core/stall-limit.ts';
 import { API_IDLE_MS, StreamStalled } from './read-stream.ts';
 import { IdleTimeout } from './waiting.ts';
@@ -7,8 +8,8 @@ const POLL_INTERVAL_MS = 1_000;
 /** A stalled download takes about 3 MB in workerd, so only this many get extra time to drain their socket buffers. */
 const OVERDUE_MAX = 64;
 
-/** The number of this isolate's clients that have read nothing for longer than their `idleMs`. */
-let overdueClients = 0;
+/** This isolate's clients that have read nothing for longer than their `idleMs`. */
+const overdueClients = new ExpiringPermits();
 
 /**
  * Returns true while other requests need what the client holds. The client then gets no extra time to drain its socket
@@ -46,16 +47,16 @@ export class ClientWriter {
     const limitMs = stallLimitMs(this.#idleMs, this.#sentBytes);
     let waitedMs = stallLimitMs(this.#idleMs);
     if ((await this.#idleTimeout.within(writing, waitedMs)) !== null) return;
-    if (overdueClients >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
-    overdueClients += 1;
-    try {
-      for (; waitedMs < limitMs && !isBlockingOthers?.(); waitedMs += POLL_INTERVAL_MS) {
+    if (overdueClients.count(Date.now()) >= OVERDUE_MAX) throw new StreamStalled(waitedMs);
+    for (; waitedMs < limitMs && !isBlockingOthers?.(); waitedMs += POLL_INTERVAL_MS) {
+      const release = overdueClients.acquire(Date.now(), 5 * POLL_INTERVAL_MS);
+      try {
         if ((await this.#idleTimeout.within(writing, POLL_INTERVAL_MS)) !== null) return;
+      } finally {
+        release();
       }
-      throw new StreamStalled(waitedMs);
-    } finally {
-      overdueClients -= 1;
     }
+    throw new StreamStalled(waitedMs);
   }
 }
 

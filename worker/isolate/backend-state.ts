@@ -27,10 +27,8 @@ export interface TestRequest {
 }
 
 export interface BackendState {
-  /** Requests of this isolate that wait for this backend or read from it, besides those in `expiringPermits`. */
-  inFlight: number;
-  /** The permits of requests that have no abort listener yet, and expire instead (in-flight.ts). */
-  readonly expiringPermits: ExpiringPermits;
+  /** Requests of this isolate that wait for this backend or read from it (in-flight.ts). */
+  readonly inFlight: ExpiringPermits;
   readonly meter: LoadMeter;
   /** null if the pool has no circuit breaker. */
   circuit: CircuitBreaker | null;
@@ -53,8 +51,7 @@ export interface BackendState {
 
 export function newBackendState(): BackendState {
   return {
-    inFlight: 0,
-    expiringPermits: new ExpiringPermits(),
+    inFlight: new ExpiringPermits(),
     meter: new LoadMeter(),
     circuit: null,
     lastResponseAt: 0,
@@ -71,5 +68,4 @@ export function newBackendState(): BackendState {
 }
 
 /** The number of this isolate's requests that are in flight at the backend. */
-export const inFlightAt = ({ inFlight, expiringPermits }: BackendState, nowMs: number): number =>
-  inFlight + expiringPermits.count(nowMs);
+export const inFlightAt = ({ inFlight }: BackendState, nowMs: number): number => inFlight.count(nowMs);

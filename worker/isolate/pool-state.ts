@@ -15,12 +15,6 @@ import { SlowStart } from '../../core/load-balancing/selection/slow-start.ts';
 import type { Random } from '../../core/random.ts';
 import { EventThrottle } from './event-throttle.ts';
 
-/** One mirrored request in flight. */
-export interface MirrorCopy {
-  /** Epoch ms. After that, the request that sent it is taken to be gone. */
-  readonly endsAt: number;
-}
-
 /** Symptoms are common, so their reports are mostly at this pause, which must be short enough for the one that is real. */
 const SYMPTOM_PAUSE_MS_MAX = 8_000;
 
@@ -44,7 +38,7 @@ export interface PoolState {
   readonly awaiting: ExpiringPermits;
   readonly events: EventThrottle;
   /** Mirrored requests in flight to this pool. */
-  readonly mirrors: Set<MirrorCopy>;
+  readonly mirrors: ExpiringPermits;
 }
 
 export function newPoolState({ outlier, retryBudget }: Pool, random: Random): PoolState {
@@ -63,7 +57,7 @@ export function newPoolState({ outlier, retryBudget }: Pool, random: Random): Po
     waiting: new WaitQueue(),
     awaiting: new ExpiringPermits(),
     events: new EventThrottle(),
-    mirrors: new Set(),
+    mirrors: new ExpiringPermits(),
   };
 }
 

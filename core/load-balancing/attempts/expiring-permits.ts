@@ -1,6 +1,6 @@
-// Concurrency permits for in-flight requests that may never release them: if a client disconnects, the runtime stops
-// the request's code wherever it is. So each permit expires by itself. Permits acquired at about the same time expire
-// together, so that a permit costs no timer and no list entry.
+// Concurrency permits for requests that may never release them, since the runtime stops a cancelled request's code
+// wherever it is. So each permit expires by itself, and a holder renews it by exchanging it for a new one. Permits
+// acquired at about the same time expire together, so that a permit costs no timer and no list entry.
 
 interface Batch {
   /** Epoch ms. */
@@ -14,6 +14,7 @@ const TTL_SLACK_RATIO = 0.25;
 export class ExpiringPermits {
   /** Ordered by expiry. */
   readonly #batches: Batch[] = [];
+  #count = 0;
 
   /**
    * Returns a function that releases the permit. Repeated calls do nothing, and neither does one after the permit has
@@ -29,18 +30,26 @@ export class ExpiringPermits {
     const own = batch;
     let isHeld = true;
     own.count++;
+    this.#count++;
     return () => {
-      if (isHeld) own.count--;
+      if (isHeld && own.count > 0) {
+        own.count--;
+        this.#count--;
+      }
       isHeld = false;
     };
   }
 
   count(nowMs: number): number {
     this.#dropExpired(nowMs);
-    return this.#batches.reduce((sum, { count }) => sum + count, 0);
+    return this.#count;
   }
 
   #dropExpired(nowMs: number): void {
-    while (this.#batches[0] !== undefined && this.#batches[0].endsAt <= nowMs) this.#batches.shift();
+    while (this.#batches[0] !== undefined && this.#batches[0].endsAt <= nowMs) {
+      const batch = this.#batches.shift() as Batch;
+      this.#count -= batch.count;
+      batch.count = 0;
+    }
   }
 }

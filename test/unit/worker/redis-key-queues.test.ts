@@ -71,6 +71,16 @@ it('goes on when its leader has died', async () => {
   expect([await outcome, commits]).toEqual([{ replies: [1] }, ['1']]);
 });
 
+it('forgets a key whose request has died', async () => {
+  const { run, isContended } = counter();
+  void run('INCR n');
+  vi.clearAllTimers();
+  await vi.advanceTimersByTimeAsync(30_000);
+  void run('INCR n');
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(isContended()).toBe(false);
+});
+
 it('neither repeats nor strands a job that a dead leader had taken', async () => {
   const { run, commits } = counter();
   const timers = vi.spyOn(globalThis, 'setTimeout');

@@ -35,6 +35,7 @@ interface Attempt {
   readonly index: number;
   readonly backend: RuntimeBackend;
   readonly sentAt: number;
+  readonly release: () => void;
   readonly era: CircuitGeneration | undefined;
 }
 
@@ -145,8 +146,8 @@ export class SimulatedRequest {
     const { attemptMs, firstByteMs } = this.#pool.config.timeouts;
     const backend = this.#pool.backends[index] as RuntimeBackend;
     const sentAt = time.nowMs;
-    const attempt = { index, backend, sentAt, era: backend.state.circuit?.recordSent(sentAt).era };
-    backend.state.inFlight++;
+    const release = backend.state.inFlight.acquire(sentAt, Number.POSITIVE_INFINITY);
+    const attempt = { index, backend, sentAt, release, era: backend.state.circuit?.recordSent(sentAt).era };
     this.#tried.push(index);
     this.#running.push(attempt);
     const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, this.#leftMs()));
@@ -168,14 +169,14 @@ export class SimulatedRequest {
     this.#serveQueue();
   }
 
-  #record({ backend: { id, state }, sentAt, era }: Attempt, ending: Ending | 'lost'): void {
+  #record({ backend: { id, state }, sentAt, era, release }: Attempt, ending: Ending | 'lost'): void {
     const { time, isUsable } = this.#world;
     const { nowMs } = time;
     const { outliers, reachability, hedgeDelay } = this.#pool.state;
     const elapsedMs = nowMs - sentAt;
     const isAnswered = ending === 'answered';
     const isNeutral = ending === 'refused' || ending === 'lost';
-    state.inFlight--;
+    release();
     if (era !== undefined)
       state.circuit?.recordEnded(
         era,

@@ -10,7 +10,7 @@ import type { Fault } from '../../../core/load-balancing/attempts/fault.ts';
 import { openMsOf } from '../../../core/origins/transport.ts';
 import type { AttemptOutcome } from '../../../durable-objects/interfaces/telemetry.ts';
 import { TimeLimit } from '../../../runtime/waiting.ts';
-import { isPassedOver } from '../../isolate/backend-condition.ts';
+import { isPassedOver, SLOW_MS } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type AttemptFailure, attemptOnce, untilAborted } from '../origin/attempt.ts';
 import { withEchoesAside } from '../origin/echoes.ts';
@@ -206,9 +206,13 @@ export async function makeAttempt(
   }
   const response = withEchoesAside(ctx, withVarySpellings(ctx, forVisitor(ctx, pool, backend, end.response)));
   const startIdleTimeout = (): Promise<null> => {
-    limit.reset(idleMs);
+    limit.reset(Math.min(idleMs, SLOW_MS));
     return new Promise((resolve) => {
-      onTimeout = () => resolve(null);
+      onTimeout = () => {
+        markLongRunning();
+        onTimeout = () => resolve(null);
+        limit.reset(Math.max(0, idleMs - SLOW_MS));
+      };
     });
   };
   // The status of an auth service decides, whatever becomes of its body.

@@ -4,7 +4,6 @@
 // cannot fill the isolate's memory.
 import { openMsOf } from '../../../core/origins/transport.ts';
 import { within } from '../../../runtime/waiting.ts';
-import type { MirrorCopy } from '../../isolate/pool-state.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { type AttemptFailure, failureOf } from '../origin/attempt.ts';
 import { bodyOf, type OriginResponse } from '../origin/origin-message.ts';
@@ -12,6 +11,7 @@ import { hostFor, originTarget } from '../origin/origin-target.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import { chooseBackend } from '../pools/choose-backend.ts';
+import { trackInFlight } from '../pools/in-flight.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { enterCircuit, leaveCircuit } from './circuit.ts';
 import { reportMirrorSkipped } from './pool-events.ts';
@@ -40,23 +40,13 @@ export function mirror(ctx: RequestContext): void {
     reportMirrorSkipped(ctx, pool, 'too-large');
     return;
   }
-  const copy = reserveMirrorSlot(pool, edge.now());
-  if (copy === null) {
+  const { mirrors } = pool.state;
+  if (mirrors.count(edge.now()) >= COPIES_MAX) {
     reportMirrorSkipped(ctx, pool, 'too-many');
     return;
   }
-  const leave = () => pool.state.mirrors.delete(copy);
+  const leave = mirrors.acquire(edge.now(), 2 * limitMsOf(pool.config));
   executionCtx.waitUntil(sendCopy(ctx, pool, body === null ? request : request.clone()).then(leave, leave));
-}
-
-function reserveMirrorSlot({ config, state: { mirrors } }: RuntimePool, nowMs: number): MirrorCopy | null {
-  if (mirrors.size >= COPIES_MAX) {
-    for (const other of mirrors) if (other.endsAt < nowMs) mirrors.delete(other);
-    if (mirrors.size >= COPIES_MAX) return null;
-  }
-  const copy = { endsAt: nowMs + 2 * limitMsOf(config) };
-  mirrors.add(copy);
-  return copy;
 }
 
 function limitMsOf({ timeouts }: RuntimePool['config']): number {
@@ -80,7 +70,8 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
   const controller = new AbortController();
   const requestedAt = edge.now();
   const era = enterCircuit(ctx, pool, backend, requestedAt);
-  backend.state.inFlight++;
+  const permit = trackInFlight(backend, controller, requestedAt, edge.now);
+  permit.markLongRunning();
   try {
     const sent = sendToOrigin({
       request,
@@ -106,7 +97,7 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
     if (end.type === 'responded') await within(drain(end.response), limitMs);
   } finally {
     controller.abort();
-    backend.state.inFlight--;
+    permit.release();
   }
 }
 

@@ -23,7 +23,7 @@ export function acquirePermit(
 ): PermitResult {
   const choice = chooseBackend(ctx, pool, avoided, nowMs, ctx.state.record);
   return choice.type === 'backend'
-    ? { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) }
+    ? { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) }
     : choice;
 }
 
@@ -54,7 +54,7 @@ export function acquirePermitAfterRefusal(
 ): Permit | null {
   const choice = chooseBackend(ctx, pool, tried, nowMs, ctx.state.record, true);
   if (choice.type !== 'backend' || choice.panic !== null) return null;
-  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) };
+  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) };
 }
 
 /** Acquires a permit for a hedge, at a backend that has not been tried. `isAllowed` is called only if there is one. */
@@ -74,5 +74,5 @@ export function acquireAlternativePermit(
     record?.hedgeHeldBack(hasBackend ? 'budget' : 'no-backend');
     return null;
   }
-  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs) };
+  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) };
 }

@@ -1,53 +1,49 @@
-// Counts a request as in flight at a backend, for the concurrency limit and load-aware strategies, and makes sure that
-// it is released. If a client disconnects before the response headers arrive, the runtime stops the request's code
-// without running `finally`, so an abort listener releases it. A listener takes a twentieth of a short request's time.
-// So where no selection depends on the count, only long-running requests get one, and the others are counted by an
-// entry (a permit) that expires by itself.
-import type { BackendState } from '../../isolate/backend-state.ts';
+// Counts a request as in flight at a backend, for the concurrency limit and load-aware strategies. The runtime can stop
+// a request's code without running `finally`: when its client disconnects, and on Cloudflare 30 s into `waitUntil`. So
+// the request holds a permit that expires, unless a timer that stops with the request renews it.
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
 export interface InFlightHandle {
   /** Stops counting the request. Further calls do nothing. */
   release(): void;
-  /** Call it when the request turns out to take long. */
+  /** Starts the renewals. Call it after two seconds at the latest. Most requests end sooner, and need no timer. */
   markLongRunning(): void;
 }
 
-/** The permit of a request that has not called `markLongRunning` expires after this time. Most have ended by then. */
-const PERMIT_TTL_MS = 2_000;
+const PERMIT_TTL_MS = 5_000;
+const RENEWAL_INTERVAL_MS = 1_500;
 
 /** `signal` aborts when the client disconnects (compatibility flag enable_request_signal). */
 export function trackInFlight(
-  { state, isLoadUsed }: Pick<RuntimeBackend, 'state' | 'isLoadUsed'>,
+  { state: { inFlight }, isLoadUsed }: Pick<RuntimeBackend, 'state' | 'isLoadUsed'>,
   client: { readonly signal: AbortSignal },
   nowMs: number,
+  now: () => number,
 ): InFlightHandle {
-  if (isLoadUsed) return { release: trackUntilAbort(state, client.signal), markLongRunning() {} };
-  let release = state.expiringPermits.acquire(nowMs, PERMIT_TTL_MS);
-  let isExpiring = true;
-  return {
-    release() {
-      isExpiring = false;
-      release();
-    },
-    markLongRunning() {
-      if (!isExpiring) return;
-      isExpiring = false;
-      release();
-      release = trackUntilAbort(state, client.signal);
-    },
-  };
-}
-
-function trackUntilAbort(state: BackendState, signal: AbortSignal): () => void {
-  let isCounted = true;
+  let releasePermit = inFlight.acquire(nowMs, PERMIT_TTL_MS);
+  let isReleased = false;
+  let timer: ReturnType<typeof setInterval> | null = null;
   const release = (): void => {
-    if (isCounted) state.inFlight--;
-    isCounted = false;
+    if (isReleased) return;
+    isReleased = true;
+    if (timer !== null) clearInterval(timer);
+    releasePermit();
   };
-  state.inFlight++;
-  // The client may have left during the cache lookup.
-  if (signal.aborted) release();
-  else signal.addEventListener('abort', release);
-  return release;
+  // A listener frees the slot at once, but takes a twentieth of a short request's time.
+  if (isLoadUsed) {
+    // The client may have left during the cache lookup.
+    if (client.signal.aborted) release();
+    else client.signal.addEventListener('abort', release);
+  }
+  return {
+    release,
+    markLongRunning() {
+      if (isReleased) return;
+      timer ??= setInterval(() => {
+        releasePermit();
+        if (client.signal.aborted) release();
+        else releasePermit = inFlight.acquire(now(), PERMIT_TTL_MS);
+      }, RENEWAL_INTERVAL_MS);
+    },
+  };
 }

@@ -75,10 +75,11 @@ const idOf = ({ kv }: Database, key: string) => `${kv.namespace} ${key}`;
 
 class KeyQueues {
   readonly #now: () => number;
-  /** The keys of jobs without an outcome, and how many calls of `run` have each. */
-  readonly #queues = new Map<string, { readonly queue: Queue; users: number }>();
+  /** The keys of jobs without an outcome, and the calls of `run` that have each. */
+  readonly #queues = new Map<string, { readonly queue: Queue; readonly users: Set<Heartbeat> }>();
   readonly #hotUntil = new TwoGenerationLru<number>(HOT_KEYS_MAX);
   #forwardsFrom = 0;
+  #sweptAt = 0;
 
   constructor(now: () => number) {
     this.#now = now;
@@ -97,15 +98,16 @@ class KeyQueues {
   }
 
   async #run(database: Database, jobs: readonly QueuedJob[]): Promise<JobOutcome[]> {
+    this.#dropCancelled();
+    const owner = { at: this.#now(), wake: () => {} };
     const ids = [...new Set(jobs.flatMap(({ keys }) => keys))].map((key) => idOf(database, key));
     const known = ids.find((id) => this.#queues.has(id)) ?? '';
     const queue = this.#queues.get(known)?.queue ?? { waiting: [], leader: null };
     for (const id of ids) {
-      const entry = this.#queues.get(id) ?? { queue, users: 0 };
-      entry.users++;
+      const entry = this.#queues.get(id) ?? { queue, users: new Set() };
+      entry.users.add(owner);
       this.#queues.set(id, entry);
     }
-    const owner = { at: this.#now(), wake: () => {} };
     const tickets = jobs.map((job): Ticket => {
       const bytes = job.requests.reduce((sum, request) => sum + requestBytes(request), 0);
       return { job, bytes, owner, takenBy: null, outcome: null };
@@ -136,9 +138,20 @@ class KeyQueues {
     }
     for (const id of ids) {
       const entry = this.#queues.get(id);
-      if (entry !== undefined && --entry.users === 0) this.#queues.delete(id);
+      if (entry?.users.delete(owner) && entry.users.size === 0) this.#queues.delete(id);
     }
     return tickets.map(({ outcome }) => outcome as JobOutcome);
+  }
+
+  /** A request that the runtime has cancelled never removes its keys. */
+  #dropCancelled(): void {
+    const nowMs = this.#now();
+    if (nowMs - this.#sweptAt < GONE_MS) return;
+    this.#sweptAt = nowMs;
+    for (const [id, { users }] of this.#queues) {
+      for (const user of users) if (nowMs - user.at >= GONE_MS) users.delete(user);
+      if (users.size === 0) this.#queues.delete(id);
+    }
   }
 
   /** Runs one batch. Never rejects. */

@@ -272,16 +272,13 @@ describe('bounded load at an edge', () => {
     const strategy = { type: 'maglev' as const, boundedLoad: 1.25 };
     const edge = edgeOf({ backends, strategy });
     const hot = edge.choose('192.0.2.1');
-    const hold = (id: string, count: number) => {
-      const found = edge.poolNow().backends.find((one) => one.id === id);
-      if (found) found.state.inFlight += count;
-    };
-    hold(hot, 10);
+    const found = edge.poolNow().backends.find(({ id }) => id === hot);
+    const releases = Array.from({ length: 10 }, () => found?.state.inFlight.acquire(0, Infinity));
     const next = edge.choose('192.0.2.1');
     expect(next).not.toBe(hot);
     edge.serve({ backends: [...backends].reverse(), strategy });
     expect(edge.choose('192.0.2.1')).toBe(next);
-    hold(hot, -10);
+    for (const release of releases) release?.();
     expect(edge.choose('192.0.2.1')).toBe(hot);
   });
 
@@ -297,10 +294,10 @@ describe('bounded load at an edge', () => {
       const id = edge.choose(`192.0.2.${i}`);
       expect(['a', 'd']).toContain(id);
       const chosen = edge.poolNow().backends.find((one) => one.id === id);
-      if (chosen) chosen.state.inFlight++;
+      if (chosen) chosen.state.inFlight.acquire(0, Infinity);
     }
     // Backend a has the one request that it may have. All others went to d, whatever its bound.
-    expect(edge.poolNow().backends.map(({ state }) => state.inFlight)).toEqual([1, 0, 0, 19]);
+    expect(edge.poolNow().backends.map(({ state }) => state.inFlight.count(0))).toEqual([1, 0, 0, 19]);
   });
 });
 

@@ -67,7 +67,7 @@ describe('PoolRegistry', () => {
     const before = registry.get(snapshotOf({ web: { backends: [backend('a'), backend('b')] } }), 'web');
     const load = before?.backends[1]?.state;
     if (!load) throw new Error('There is no backend b');
-    load.inFlight = 3;
+    for (let i = 0; i < 3; i++) load.inFlight.acquire(0, Infinity);
     // With another index in the list and another address, it is still the same backend.
     const moved = { ...backend('b'), url: 'http://elsewhere.example' };
     const after = registry.get(snapshotOf({ web: { backends: [moved] } }), 'web');
@@ -169,7 +169,7 @@ describe('chooseBackend', () => {
       if (!pool) throw new Error('There is no pool "web"');
       const ctx = { snapshot, target: targetOf('http://e/x'), received: [], clientIp: '' };
       const choice = chooseBackend(ctx, pool, [], 0);
-      if (choice.type === 'backend') choice.backend.state.inFlight++;
+      if (choice.type === 'backend') choice.backend.state.inFlight.acquire(0, Infinity);
       return choice.type === 'backend' ? choice.backend.id : choice;
     };
     expect([pick(), pick(), pick()]).toEqual(['a', 'a', 'b']);
