@@ -46,20 +46,16 @@ function forStrategies(
   usual: readonly StrategyType[],
   rowsOf: (played: WorldRunResult, variant: string, strategy: StrategyType) => NumberRow[],
 ): Scenario['run'] {
-  return async ({ quick, strategies = quick ? usual.slice(0, 1) : usual, isolateRequests, play }) => {
-    const rows: NumberRow[] = [];
-    for (const strategy of strategies) {
-      for (const hasProbes of [true, false]) {
-        const variant = `${strategy}, ${hasProbes ? 'probes' : 'no probes'}`;
-        const played = await play(
-          siteWith(fault, isolateRequests),
-          threeBackends(strategy, hasProbes),
-          variant,
-        );
-        rows.push(...rowsOf(played, variant, strategy));
-      }
-    }
-    return rows;
+  return async ({ quick, strategies = quick ? usual.slice(0, 1) : usual, isolateRequests, compare }) => {
+    const variants = strategies.flatMap((strategy) =>
+      [true, false].map((hasProbes) => ({
+        variant: `${strategy}, ${hasProbes ? 'probes' : 'no probes'}`,
+        site: siteWith(fault, isolateRequests),
+        config: threeBackends(strategy, hasProbes),
+        strategy,
+      })),
+    );
+    return (await compare(variants)).flatMap((played) => rowsOf(played, played.variant, played.strategy));
   };
 }
 

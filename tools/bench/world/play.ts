@@ -36,6 +36,7 @@ export interface WorldRunResult extends Pick<WorldResult, 'originRequests' | 'pr
   /** At all objects, alarms included. */
   readonly objectCalls: number;
   readonly rowsWritten: number;
+  readonly rowsRead: number;
   readonly hits: Hits;
   readonly popularHits: Hits;
   readonly hitsByRegion: readonly (Hits & { readonly region: SimulatedRegion })[];
@@ -69,7 +70,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
   const { rps, seconds } = site;
   return {
     rps,
-    isolates: run.centers.length,
+    isolates: new Set(run.visits.map(([, isolate]) => isolate)).size,
     seconds,
     requests: seen.length,
     failed: seen.filter(({ outcome }) => outcome === 'failed').length,
@@ -79,6 +80,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     probes,
     objectCalls: sum(account.work.map(({ calls }) => calls)),
     rowsWritten: sum(account.work.map(({ rowsWritten }) => rowsWritten)),
+    rowsRead: sum(account.work.map(({ rowsRead }) => rowsRead)),
     hits: hitsAmong(seen),
     popularHits: hitsAmong(seen.filter(({ target }) => target < POPULAR_PAGES)),
     hitsByRegion: REGION_NAMES.map((region) => ({

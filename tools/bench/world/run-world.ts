@@ -2,6 +2,7 @@
 // isolates in many data centers, with assumed round trips and on virtual time.
 import type { Command } from 'commander';
 import { STRATEGY_TYPES } from '../../../core/config/schema/strategy-schema.ts';
+import { inParallel } from '../../../local/admin/verify/check.ts';
 import { MEASURED_CONFIG } from '../../cost/measure/events.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { describeEnvironment } from '../report/environment.ts';
@@ -13,6 +14,8 @@ import type { Scenario, StrategyType } from './scenario.ts';
 import { SCENARIOS } from './scenarios.ts';
 
 const ISOLATE_REQUESTS = 5;
+/** A run mostly waits for the runtime's timers, each of which takes a real millisecond. */
+const RUNS_AT_ONCE = 4;
 
 export interface WorldFlags {
   readonly scenario?: readonly Scenario[];
@@ -64,16 +67,25 @@ export async function runWorld(options: LabOptions & WorldFlags): Promise<WorldR
   const numbers: NumberRow[] = [];
   let failed = 0;
   for (const { name, summary, hasFaults, run } of scenarios) {
+    const record = (played: WorldRunResult, variant?: string): WorldRunResult => {
+      runs.push({ scenario: name, summary, ...(variant && { variant }), ...played });
+      if (!hasFaults) failed += played.failed;
+      return played;
+    };
     const rows = await run({
       quick,
       isolateRequests,
       strategies: options.strategy?.map((strategy) => strategy.name),
-      async play(site, config = MEASURED_CONFIG, variant) {
-        progress(`world: ${name}, ${variant ?? `${site.rps} requests/s`}`);
-        const played = await play(site, config, seed);
-        runs.push({ scenario: name, summary, ...(variant && { variant }), ...played });
-        if (!hasFaults) failed += played.failed;
-        return played;
+      async play(site, config = MEASURED_CONFIG) {
+        progress(`world: ${name}, ${site.rps} requests/s`);
+        return record(await play(site, config, seed));
+      },
+      async compare(variants) {
+        const results = await inParallel(variants, RUNS_AT_ONCE, async (one) => {
+          progress(`world: ${name}, ${one.variant}`);
+          return [one, await play(one.site, one.config, seed)] as const;
+        });
+        return results.map(([one, played]) => ({ ...one, ...record(played, one.variant) }));
       },
     });
     numbers.push(...rows);

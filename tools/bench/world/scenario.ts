@@ -8,14 +8,22 @@ import type { Page, Site } from './traffic.ts';
 
 export type StrategyType = (typeof STRATEGY_TYPES)[number];
 
+export interface Variant {
+  readonly variant: string;
+  readonly site: Site;
+  readonly config: ConfigDocument;
+}
+
 export interface ScenarioContext {
   readonly quick: boolean;
   /** From `--strategy`. */
   readonly strategies: readonly StrategyType[] | undefined;
   /** How many requests a short-lived isolate serves. */
   readonly isolateRequests: number;
-  /** Each call adds a run to the report. Runs with the name of a `variant` share one table. */
-  play(site: Site, config?: ConfigDocument, variant?: string): Promise<WorldRunResult>;
+  /** Each call adds a run to the report. */
+  play(site: Site, config?: ConfigDocument): Promise<WorldRunResult>;
+  /** Plays several sites, which share one table in the report. */
+  compare<V extends Variant>(variants: readonly V[]): Promise<(V & WorldRunResult)[]>;
 }
 
 export interface Scenario {
@@ -25,6 +33,9 @@ export interface Scenario {
   readonly hasFaults?: boolean;
   run(context: ScenarioContext): Promise<NumberRow[]>;
 }
+
+/** Cloudflare's soft limit for one object (durable-objects/platform/limits). */
+export const CALLS_MAX = 1_000;
 
 export const PAGE: Page = { maxAge: 3_600, bytes: 8_000, takesMs: 100 };
 

@@ -7,12 +7,12 @@ import { DATA_CENTERS } from '../../cost/meter/geography.ts';
 import { DEFAULT_TRAFFIC } from '../../cost/traffic.ts';
 import { row } from '../report/number-row.ts';
 import { BACKEND_SCENARIOS } from './backend-scenarios.ts';
+import { FREE_PLAN_SCENARIOS } from './free-plan-scenarios.ts';
 import { POPULAR_PAGES } from './play.ts';
-import { PAGE, pagesOf, type Scenario, SITE } from './scenario.ts';
+import { PROJECT_SCENARIOS } from './project-scenarios.ts';
+import { CALLS_MAX, PAGE, pagesOf, type Scenario, SITE } from './scenario.ts';
 import type { Site } from './traffic.ts';
 
-/** Cloudflare's soft limit for one object (durable-objects/platform/limits). */
-const CALLS_MAX = 1_000;
 const CEILING_GOAL = 100_000;
 /** A run takes minutes at this rate. */
 const CEILING_RPS = 50_000;
@@ -150,4 +150,6 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   ...BACKEND_SCENARIOS,
+  ...PROJECT_SCENARIOS,
+  ...FREE_PLAN_SCENARIOS,
 ];

@@ -10,7 +10,7 @@ export interface Page {
   readonly takesMs: number;
 }
 
-export interface Site extends Pick<WorldRun, 'backendFaults'> {
+export interface Site extends Pick<WorldRun, 'backendFaults' | 'objectFault'> {
   readonly rps: number;
   readonly dataCenters: number;
   /** The most popular first. */
@@ -19,6 +19,8 @@ export interface Site extends Pick<WorldRun, 'backendFaults'> {
   readonly preloaded: number;
   /** An isolate is replaced after this many requests, by one that preloads nothing. Default: never. */
   readonly isolateRequests?: number;
+  /** A new release is deployed after the warm-up, which ends all isolates. */
+  readonly hasRelease?: boolean;
   /** The share of requests that post a form, to a URL that is no page. */
   readonly postShare: number;
   /** At least 10, since isolates start until then. */
@@ -33,8 +35,10 @@ const STARTS_WITHIN_MS = 5_000;
 const CLIENTS_OF_CENTER = 1_000;
 
 export function runOf(site: Site, seed: number): WorldRun {
-  const { rps, pages, preloaded, postShare, warmUpSeconds, seconds, backendFaults = [] } = site;
+  const { rps, pages, preloaded, postShare, warmUpSeconds, seconds } = site;
+  const { backendFaults = [], objectFault, hasRelease = false } = site;
   const random = seededRandom(seed);
+  const fromMs = 1_000 * warmUpSeconds;
   const untilMs = 1_000 * (warmUpSeconds + seconds);
   const nextPage = chooser(zipfShares(pages.length), random);
   const centers: number[] = [];
@@ -50,12 +54,13 @@ export function runOf(site: Site, seed: number): WorldRun {
     const gapMs = () => (-1_000 * Math.log(1 - random.next()) * isolates) / (rps * share);
     for (let i = 0; i < isolates; i++) {
       let isolate = centers.push(center) - 1;
-      let served = 0;
+      let [served, lastMs] = [0, 0];
       const startMs = FIRST_START_MS + random.next() * STARTS_WITHIN_MS;
       for (let page = 0; page < preloaded; page++) addRequest(startMs, isolate, page);
       for (let atMs = startMs + gapMs(); atMs < untilMs; atMs += gapMs()) {
-        if (served === site.isolateRequests) [isolate, served] = [centers.push(center) - 1, 0];
-        served++;
+        const isOutdated = hasRelease && lastMs < fromMs && atMs >= fromMs;
+        if (isOutdated || served === site.isolateRequests) [isolate, served] = [centers.push(center) - 1, 0];
+        [served, lastMs] = [served + 1, atMs];
         addRequest(atMs, isolate, random.next() < postShare ? pages.length : nextPage());
       }
     }
@@ -68,7 +73,17 @@ export function runOf(site: Site, seed: number): WorldRun {
     { method: 'POST', url: 'https://shop.test/cached/form' },
   ];
   requests.sort(([a], [b]) => a - b);
-  return { seed, centers, targets, visits: requests, fromMs: 1_000 * warmUpSeconds, untilMs, backendFaults };
+  return {
+    seed,
+    centers,
+    targets,
+    visits: requests,
+    fromMs,
+    untilMs,
+    backendFaults,
+    hasRelease,
+    ...(objectFault && { objectFault }),
+  };
 }
 
 function chooser(shares: readonly number[], random: Random): () => number {

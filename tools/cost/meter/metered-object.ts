@@ -103,8 +103,10 @@ export function objectsDue(env: object): readonly DueSource[] {
     {
       at: () => (alarms.size === 0 ? null : Math.min(...alarms.values())),
       run() {
+        // An eviction at this instant would abort the alarm, so that alarm rings in the next pass.
+        const leaving = idleFor(HIBERNATES_AFTER_MS);
         for (const [object, at] of alarms) {
-          if (at > now()) continue;
+          if (at > now() || leaving.includes(object)) continue;
           alarms.delete(object);
           stubOf(object)
             .ringAlarm()

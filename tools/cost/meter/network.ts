@@ -6,17 +6,20 @@ import { HOME, hostOf, regionOf, roundTripMs, type SimulatedRegion } from './geo
 import type { ObjectCall } from './metered-env.ts';
 import { currentCenter } from './platform.ts';
 import { now, pause, START_MS } from './virtual-time.ts';
-import type { NetworkFaults, ObjectCalls } from './world-protocol.ts';
+import type { NetworkFaults, ObjectCalls, ObjectFault } from './world-protocol.ts';
 
 interface Located extends Pick<ObjectCalls, 'binding' | 'name' | 'place'> {
   byMethod: Record<string, number>;
   readonly bySecond: Map<number, number>;
 }
 
+const SLOW_OBJECT_MS = 3_000;
+
 const objects = new Map<string, Located>();
 /** The deployment is set up while time stands still, so nothing may take time until then. */
 let hasLatency = false;
 let faults: (NetworkFaults & Random) | null = null;
+let objectFault: ObjectFault | null = null;
 
 export function enableLatency(): void {
   hasLatency = true;
@@ -24,6 +27,10 @@ export function enableLatency(): void {
 
 export function enableFaults(wanted: NetworkFaults, seed: number): void {
   faults = { ...wanted, ...seededRandom(seed) };
+}
+
+export function enableObjectFault(wanted: ObjectFault): void {
+  objectFault = wanted;
 }
 
 function currentRegion(): SimulatedRegion {
@@ -60,7 +67,11 @@ export function deliverCall({ binding, id, locationHint, method, args, send }: O
       const second = Math.floor(now() / 1_000);
       object.bySecond.set(second, (object.bySecond.get(second) ?? 0) + 1);
       object.byMethod[method] = (object.byMethod[method] ?? 0) + 1;
-      return send(sent);
+      if (objectFault?.binding !== binding || now() < START_MS + objectFault.fromMs) return send(sent);
+      if (objectFault.type === 'failing') throw new Error('Network connection lost.');
+      return objectFault.type === 'slow'
+        ? pause(SLOW_OBJECT_MS).then(() => send(sent))
+        : new Promise(() => {});
     });
   return faults === null ? deliver() : withFaults(faults, object, deliver);
 }

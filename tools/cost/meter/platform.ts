@@ -49,6 +49,10 @@ function cacheNamed(name: string) {
   };
 }
 
+export function dropSealedEntries(): void {
+  for (const key of entries.keys()) if (key.includes('/sealed/')) entries.delete(key);
+}
+
 export function installFakeCaches(): void {
   const value = { default: cacheNamed(''), open: async (name: string) => cacheNamed(name) };
   Object.defineProperty(globalThis, 'caches', { value });

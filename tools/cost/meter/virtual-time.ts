@@ -17,6 +17,8 @@ export const START_MS = 1_767_225_600_000;
 const NEVER_MS = 2 ** 31 - 1;
 /** After this many turns of the event loop without any event, all running work has ended. */
 const QUIET_TURNS = 2;
+/** A woken timer that has not run after this many turns belongs to a request that has ended. */
+const ORPHAN_TURNS = 100;
 
 const runtime = {
   setTimeout: globalThis.setTimeout.bind(globalThis),
@@ -25,6 +27,8 @@ const runtime = {
 const timers = new Map<number, Timer>();
 /** Timers that were not woken yet, by the instant at which they are due. */
 const timersByDueAt = new Map<number, Set<Timer>>();
+/** Timers that were woken but have not run. In another request or an object, that can take a further turn. */
+const woken = new Set<Timer>();
 let nowMs = START_MS;
 let activity = 0;
 /** Timers without a real one behind them have negative ids. */
@@ -68,6 +72,7 @@ export function installVirtualTime(hold: (timer: string) => () => void): void {
     timers.set(id, timer);
     timersByDueAt.set(timer.dueAt, (timersByDueAt.get(timer.dueAt) ?? new Set<Timer>()).add(timer));
     void promise.then(() => {
+      woken.delete(timer);
       if (!timers.delete(id)) return;
       recordActivity();
       withAttribution({ object, cause: name === null ? cause : `timer "${name}"` }, () => callback(...args));
@@ -118,11 +123,12 @@ export const pause = (ms: number): Promise<void> => new Promise((resolve) => set
 export async function settle(): Promise<void> {
   // In steps, nothing else has a real timer, and this one fires only when the runtime has nothing else to do.
   const turns = stepMs === null ? QUIET_TURNS : 1;
-  for (let quiet = 0; quiet < turns; ) {
+  for (let quiet = 0; quiet < (woken.size > 0 ? ORPHAN_TURNS : turns); ) {
     const before = activity;
     await new Promise<void>((resolve) => runtime.setTimeout(resolve, stepMs === null ? 1 : 0));
     quiet = activity === before ? quiet + 1 : 0;
   }
+  woken.clear();
 }
 
 /** A source of scheduled work other than timers. `at` returns null if nothing is scheduled. */
@@ -149,6 +155,7 @@ export async function advanceTo(untilMs: number, others: readonly DueSource[]): 
     const first = due.filter(({ isShort }) => !isShort);
     for (const timer of first.length > 0 ? first : due) {
       unlist(timer);
+      woken.add(timer);
       timer.wake();
     }
   }

@@ -37,6 +37,13 @@ export interface BackendFault {
   readonly untilMs?: number;
 }
 
+/** Calls to the objects of one class take three seconds longer, fail at once, or never get a reply. */
+export interface ObjectFault {
+  readonly binding: string;
+  readonly type: 'slow' | 'failing' | 'absent';
+  readonly fromMs: number;
+}
+
 export interface WorldRun {
   readonly seed: number;
   /** The data center of each isolate. */
@@ -49,6 +56,9 @@ export interface WorldRun {
   readonly untilMs: number;
   readonly faults?: NetworkFaults;
   readonly backendFaults?: readonly BackendFault[];
+  readonly objectFault?: ObjectFault;
+  /** A new release takes over at `fromMs`. It cannot read what the old one sealed in the data centers' caches. */
+  readonly hasRelease?: boolean;
 }
 
 /** `failed`: an error, or no response. `passed`: any other response that is no hit. */

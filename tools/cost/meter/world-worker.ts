@@ -11,10 +11,16 @@ import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
 import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
-import { deliverCall, enableFaults, enableLatency, takeObjectCalls } from './network.ts';
-import { enableCacheLatency, inCenter, installFakeCaches, installSeededRandom } from './platform.ts';
+import { deliverCall, enableFaults, enableLatency, enableObjectFault, takeObjectCalls } from './network.ts';
+import {
+  dropSealedEntries,
+  enableCacheLatency,
+  inCenter,
+  installFakeCaches,
+  installSeededRandom,
+} from './platform.ts';
 import { isVersioned } from './versioned-page.ts';
-import { advanceTo, now, recordActivity, START_MS, useTimeSteps } from './virtual-time.ts';
+import { advanceTo, now, recordActivity, START_MS, settle, useTimeSteps } from './virtual-time.ts';
 import type { RequestOutcome, WorldRequest, WorldResult, WorldRun, WorldTarget } from './world-protocol.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './metered-worker.ts';
@@ -40,11 +46,14 @@ export default {
 
 async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise<WorldResult> {
   const { seed, centers, targets, visits, fromMs, untilMs } = run;
+  // What is left of the setup must end first, or the machine's speed would decide how much of it the run sees.
+  await settle();
   installSeededRandom(seed);
   useTimeSteps(GRAIN_MS);
   enableLatency();
   enableCacheLatency();
   if (run.faults) enableFaults(run.faults, seed);
+  if (run.objectFault) enableObjectFault(run.objectFault);
   enableBackendFaults(run.backendFaults ?? []);
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
@@ -90,6 +99,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   };
 
   await countUntil(fromMs);
+  if (run.hasRelease) dropSealedEntries();
   const counted = await countUntil(untilMs);
   for (let ms = untilMs; ended < visits.length && ms <= untilMs + TIMEOUT_MS; ms += 1_000) {
     await advanceTo(START_MS + ms, [...due, visitors]);

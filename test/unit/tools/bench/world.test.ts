@@ -2,10 +2,11 @@
 // exact.
 // @module-tag slow
 import { beforeAll, describe, expect, it } from 'vitest';
+import { requestsWithinQuotas } from '../../../../tools/bench/world/free-plan-scenarios.ts';
 import { play, type WorldRunResult } from '../../../../tools/bench/world/play.ts';
 import { runOf, type Site } from '../../../../tools/bench/world/traffic.ts';
 import { MEASURED_CONFIG, page } from '../../../../tools/cost/measure/events.ts';
-import { startMeter } from '../../../../tools/cost/measure/testbed.ts';
+import { startMeter, TOKEN } from '../../../../tools/cost/measure/testbed.ts';
 import {
   CACHE_MS,
   GRAIN_MS,
@@ -49,6 +50,36 @@ describe('the simulated world', () => {
     expect(posts.length / counted.length).toBeCloseTo(0.01, 2);
     expect(runOf(SITE, 1)).toEqual(runOf(SITE, 1));
     expect(runOf(SITE, 2).visits).not.toEqual(runOf(SITE, 1).visits);
+  });
+
+  it.each([1, 5])('replaces an isolate after %i requests, within its data center', (isolateRequests) => {
+    const site = { ...SITE, preloaded: 0 };
+    const run = runOf({ ...site, isolateRequests }, 1);
+    const counts = run.centers.map((_, i) => run.visits.filter(([, isolate]) => isolate === i).length);
+    expect(Math.max(...counts)).toBe(isolateRequests);
+    expect(counts.filter((count) => count < isolateRequests).length).toBeLessThanOrEqual(SITE.dataCenters);
+    const centersOf = ({ visits, centers }: WorldRun) => visits.map(([, isolate]) => centers[isolate]);
+    expect(centersOf(run)).toEqual(centersOf(runOf(site, 1)));
+  });
+
+  it.each([false, true])('ends all isolates only at a release (%s)', (hasRelease) => {
+    const { visits, fromMs } = runOf({ ...SITE, hasRelease }, 1);
+    const old = new Set(visits.filter(([atMs]) => atMs < fromMs).map(([, isolate]) => isolate));
+    const areNew = visits.filter(([atMs]) => atMs >= fromMs).map(([, isolate]) => !old.has(isolate));
+    expect(new Set(areNew)).toEqual(new Set([hasRelease]));
+  });
+
+  it('extrapolates to the first quota of the Free plan that is spent', () => {
+    const low = {
+      requests: 10_000,
+      'object calls': 40_000,
+      'rows written': 70_000,
+      'rows read': 9,
+      'GB-s': 5,
+    };
+    const high = { ...low, requests: 20_000, 'object calls': 70_000, 'rows written': 80_000, 'rows read': 8 };
+    expect(requestsWithinQuotas(low, high)).toBe(30_000);
+    expect(requestsWithinQuotas(low, { ...high, 'rows written': 130_000 })).toBe(15_000);
   });
 });
 
@@ -98,6 +129,56 @@ describe('single requests in Oceania', () => {
     });
     expect(new Set(replicas)).toEqual(new Set(['enam in enam', 'wnam in wnam', 'weur in weur']));
   });
+});
+
+describe('faults', () => {
+  const TYPES = ['failing', 'hanging', 'slow'] as const;
+  const TRIP_MS = roundTripMs('enam', 'enam');
+  let result: WorldResult;
+  beforeAll(async () => {
+    const poolOf = (id: string) => ({
+      backends: [{ id, url: `http://${id}.test` }],
+      timeouts: { totalMs: 500 },
+    });
+    const meter = await startMeter('tools/cost/meter/world-worker.ts', {
+      pools: Object.fromEntries(TYPES.map((id) => [id, poolOf(id)])),
+      routes: TYPES.map((id) => ({ id, pool: id, match: { paths: [`/${id}`] } })),
+      staleness: { configMs: 60_000 },
+    });
+    const admin = {
+      url: 'https://shop.test/_roundel/v1/events',
+      headers: { Authorization: `Bearer ${TOKEN}` },
+    };
+    const run: WorldRun = {
+      seed: 1,
+      centers: [0],
+      targets: [...TYPES.map((id) => ({ url: `https://shop.test/${id}?takesMs=30` })), admin].map(
+        (target) => ({ method: 'GET', ...target }),
+      ),
+      visits: [0, 1_000].flatMap((atMs) => [0, 1, 2, 3].map((target) => [atMs, 0, target, 0] as const)),
+      backendFaults: TYPES.map((type) => ({ host: `${type}.test`, type, fromMs: 1_000 })),
+      objectFault: { binding: 'TELEMETRY', type: 'failing', fromMs: 1_000 },
+      fromMs: 1_000,
+      untilMs: 2_000,
+    };
+    result = await meter.post<WorldResult>('world', run).finally(meter.stop);
+  });
+
+  it('of backends and objects begin at their time', () => {
+    expect(result.contents.map((content) => content?.status)).toEqual([
+      200, 200, 200, 200, 500, 504, 200, 503,
+    ]);
+  });
+
+  it('make a backend fail at once, run into the timeout, or work ten times as long', () => {
+    expect(result.answers.slice(4, 7).map(([, waitMs]) => waitMs)).toEqual([TRIP_MS, 500, TRIP_MS + 300]);
+    expect(result.originRequests['slow.test']).toBe(1);
+  });
+});
+
+it('does not let time run ahead of the probes of a site without visitors', async () => {
+  const { probes } = await play({ ...SITE, rps: 0, preloaded: 0, seconds: 60 }, MEASURED_CONFIG, 1);
+  expect(probes).toBe(12);
 });
 
 describe('a site whose hits are all confirmed by a majority', () => {

@@ -1,0 +1,18 @@
+// The realistic site of the world lab: a new project whose caches start cold, and whose pages expire.
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { configText } from '../../../local/init/create-project.ts';
+import { repository } from '../../../local/support/repository.ts';
+import { pagesOf, SITE } from './scenario.ts';
+
+/** What `roundel init` writes for two origins. */
+export function projectConfig(): ConfigDocument {
+  const origins = { urls: ['http://a.origin.test', 'http://b.origin.test'] };
+  return JSON.parse(configText({ packageFolder: repository, oldNode: null, origins }));
+}
+
+export const projectSite = (rps: number, isolateRequests: number, pages = 200) => ({
+  ...SITE,
+  rps,
+  isolateRequests,
+  pages: pagesOf(pages, { maxAge: 60 }),
+});
