@@ -17,9 +17,13 @@ export function backoffMs({ minMs, maxMs }: BackoffRange, failures: number, jitt
   return Math.ceil(Math.min(minMs * 2 ** (failures - 1), maxMs) * (1 - jitter / 2));
 }
 
-/** True if the runtime refused a call because the object's queue is too long. */
+/**
+ * True if the runtime refused a call because the object's queue is too long. workerd also sets `overloaded` when it
+ * resets an object, as after a storage timeout. That object is unavailable, and may have executed the call.
+ */
 export function isOverloaded(error: unknown): boolean {
-  return typeof error === 'object' && error !== null && 'overloaded' in error && error.overloaded === true;
+  const flags = error as { readonly overloaded?: unknown; readonly durableObjectReset?: unknown } | null;
+  return flags?.overloaded === true && flags.durableObjectReset !== true;
 }
 
 /** One delay that all callers of an object share. */

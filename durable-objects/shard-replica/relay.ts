@@ -2,6 +2,7 @@
 // cannot reach the primary itself, and returns the primary's reply. One hop only: a relayed request is not relayed
 // again.
 
+import { isOverloaded } from '../../core/overload/backoff.ts';
 import { relayTarget } from '../../core/replication/backup/relay.ts';
 import type { FailedTry } from '../../core/sharding/group-call.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -145,8 +146,7 @@ export async function relayToPrimary<A extends object>(
     }
     running.then(discard, () => {});
   } catch (error) {
-    const isOverloaded = error instanceof Error && 'overloaded' in error && error.overloaded === true;
-    if (isOverloaded) return { type: 'overloaded' };
+    if (isOverloaded(error)) return { type: 'overloaded' };
   }
   return TIMED_OUT;
 }

@@ -22,6 +22,11 @@ function backup(call: () => Promise<object>): Ready {
 it.each([
   ['loses its connection', () => Promise.reject(new Error('Network connection lost.')), 'timed-out'],
   ['gets no reply', () => new Promise<object>(() => {}), 'timed-out'],
+  [
+    'meets a storage timeout',
+    () => Promise.reject(Object.assign(new Error('Reset'), { overloaded: true, durableObjectReset: true })),
+    'timed-out',
+  ],
   ['is shed', () => Promise.reject(Object.assign(new Error('Busy'), { overloaded: true })), 'overloaded'],
 ])("a relayed call that %s does not get the backup's own refusal", async (_, call, type) => {
   const reply = relayToPrimary(backup(call), call);
