@@ -161,6 +161,10 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     return this.#finder.status();
   }
 
+  async discoveredBackends() {
+    return this.#finder.backends();
+  }
+
   /** Reading keys takes the edge's code, which cannot be in durable-objects/. */
   abstract readRegistrations(discovery: KvDiscovery): Promise<readonly Registration[]>;
 

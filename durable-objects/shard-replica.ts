@@ -14,11 +14,11 @@ import type {
   SpendReply,
   SpendRequest,
 } from './interfaces/shard-replica.ts';
-import type { WitnessRpc } from './interfaces/witness.ts';
+import type { WitnessedSnapshot, WitnessRpc } from './interfaces/witness.ts';
 import { RateCounter } from './shard-replica/rate-counter.ts';
 import { Replica } from './shard-replica/replica.ts';
 import type { ReplicaEnv } from './shard-replica/replica-host.ts';
-import { handleOffer } from './shard-replica/witness.ts';
+import { handleOffer, readSnapshot } from './shard-replica/witness.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 
 /** Pause after an alarm that failed. */
@@ -88,6 +88,10 @@ export class ShardReplica
 
   async witness(offer: WitnessOffer): Promise<WitnessReply> {
     return handleOffer(this.ctx.storage, offer);
+  }
+
+  witnessedSnapshot(): Promise<WitnessedSnapshot | null> {
+    return readSnapshot(this.ctx.storage);
   }
 
   async forget({ name }: ReplicaAddress): Promise<void> {

@@ -4,7 +4,7 @@ import { VANTAGE_DEFAULT } from './schema/health-checks.ts';
 import { REGIONS, type Region } from './values/regions.ts';
 
 /** The part of a Durable Object namespace that is needed here. */
-interface Namespace {
+export interface Namespace {
   idFromName(name: string): object;
   /** Returns a stub. Of the options only `locationHint` is used. */
   get(id: object, options: object): unknown;

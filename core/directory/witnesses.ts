@@ -1,6 +1,7 @@
 // Decides how the Directory (the singleton object that stores the configuration and shard map) recovers from the loss
 // or rollback of its storage. Two other objects, the witnesses, keep a copy of its record, and a change is confirmed
 // once one of them has it. So either witness may be behind, and finding the newest copy takes both.
+import type { Namespace } from '../config/named-objects.ts';
 import { defaultRegions, type Region } from '../config/values/regions.ts';
 import { isNewer, isSameOrDescendant, type Position } from './position.ts';
 
@@ -13,6 +14,12 @@ export const WITNESS_NAMES = ['witness-0', 'witness-1'] as const;
  */
 export function witnessRegion(witness: number, home: Region): Region {
   return defaultRegions(home)[witness + 1] ?? home;
+}
+
+/** The stub of a witness. `suffix` is appended to its name. */
+export function witnessObject<Rpc>(namespace: Namespace, witness: number, home: Region, suffix = ''): Rpc {
+  const id = namespace.idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
+  return namespace.get(id, { locationHint: witnessRegion(witness, home) }) as Rpc;
 }
 
 export interface RecordCopy {
@@ -48,6 +55,29 @@ export function witnessAccepts(held: Position | null, offered: Position): boolea
 /** Whether a witness's copy has changes that the Directory does not know. */
 export function isAhead(held: Position, own: Position | null): boolean {
   return own === null || !isSameOrDescendant(own, held);
+}
+
+export interface WitnessStanding {
+  readonly position: Position;
+  /** The digests of the shipped configuration files that the Directory last applied and refused. */
+  readonly shippedDigests: readonly string[];
+}
+
+/**
+ * Chooses the reply for an edge that cannot reach the Directory; null stands for a witness that is silent or empty. It
+ * is complete unless such a witness may have confirmed a later change, or the Directory has yet to apply the edge's
+ * shipped configuration. Either change could be an access rule.
+ */
+export function newestWitness<Reply extends WitnessStanding>(
+  replies: readonly (Reply | null)[],
+  shippedDigest: string | null,
+): { readonly newest: Reply | null; readonly isComplete: boolean } {
+  const newest = replies.reduce(
+    (best, reply) => (reply && (best === null || isNewer(reply.position, best.position)) ? reply : best),
+    null,
+  );
+  const hasShipped = shippedDigest === null || newest?.shippedDigests.includes(shippedDigest) === true;
+  return { newest, isComplete: hasShipped && !replies.includes(null) };
 }
 
 export interface DirectoryPositions {

@@ -435,6 +435,28 @@ export const CATALOGUE = {
     message: ({ cause, version }: With<'cause' | 'version'>) =>
       `the Directory's storage was ${cause === 'lost' ? 'lost' : 'rolled back'}: it recovered the shard map and configuration ${version}`,
   },
+  'directory-bypassed': {
+    severity: 'warning',
+    when: 'a new isolate got its configuration [from the witnesses](reference/configuration.md#while-the-directory-is-unreachable)',
+    message: ({ version }: With<'version'>) =>
+      `a new isolate could not reach the Directory, and got configuration ${version} from its witnesses`,
+    repeats: 'by-type',
+    incident: {
+      subject: 'config',
+      todo: () => 'Watch your backends. Health checks apply again when the Directory responds',
+    },
+  },
+  'config-unverified': {
+    severity: 'error',
+    when: 'a new isolate uses a configuration that [may be outdated](reference/configuration.md#while-the-directory-is-unreachable)',
+    message: ({ version }: With<'version'>) =>
+      `a new isolate could not reach the Directory, and uses configuration ${version}, which may be outdated`,
+    repeats: 'by-type',
+    incident: {
+      subject: 'config',
+      todo: () => 'Check whether a later version adds an access rule. It applies when the Directory responds',
+    },
+  },
   'calls-too-deep': {
     severity: 'info',
     when: 'a chain of calls between Durable Objects reached the subrequest depth limit',

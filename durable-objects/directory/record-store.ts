@@ -14,7 +14,7 @@ import type { Registrations, ShardRegistry } from './shard-registry.ts';
 import type { VersionStore } from './version-store.ts';
 import type { StoredStanding, WitnessedRecord } from './witness-link.ts';
 
-interface DirectoryRecord extends Registrations {
+export interface DirectoryRecord extends Registrations {
   readonly meta: Readonly<Record<string, unknown>>;
   readonly config: ConfigVersion;
 }

@@ -337,7 +337,7 @@ function readJobRecord(meta: MetaStore): JobRecord {
   return (meta.read('jobBook') as JobRecord | undefined) ?? EMPTY_JOB_RECORD;
 }
 
-function readSettings(meta: MetaStore): ShardsOfState | null {
+export function readSettings(meta: Pick<MetaStore, 'read'>): ShardsOfState | null {
   const shards = meta.read('shards') as ShardsOfState | undefined;
   if (shards === undefined) return null;
   const cache = meta.read('cacheShards') as CacheShards | undefined;

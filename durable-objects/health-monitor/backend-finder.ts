@@ -65,6 +65,10 @@ export class BackendFinder {
     return this.#current?.isReported === false && this.#current.state.findings !== null;
   }
 
+  backends(): readonly DiscoveredBackend[] | null {
+    return this.#current?.state.findings?.members ?? null;
+  }
+
   status(): LookupStatus {
     const { lastSuccessAt, emptySince, findings } = this.#current?.state ?? NO_LOOKUP_YET;
     return {

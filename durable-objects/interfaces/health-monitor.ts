@@ -1,6 +1,7 @@
 // The RPC interface of a HealthMonitor, the Durable Object that runs active health checks. There is one for each pool
 // and vantage (probe location), named "POOL/VANTAGE".
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { DiscoveredBackend } from '../../core/discovery/discovered-backends.ts';
 import type { LookupStatus } from '../../core/discovery/lookup-state.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { SuspicionReply, Symptom } from '../../core/load-balancing/health/suspicion-throttle.ts';
@@ -50,6 +51,8 @@ export interface HealthMonitorRpc {
     definition: Config['pools'][string] | null,
   ): Promise<void>;
   status(): Promise<Record<string, BackendProbeState>>;
+  /** For an edge that cannot reach the Directory. Null before the first list. Earlier releases lack this call. */
+  discoveredBackends(): Promise<readonly DiscoveredBackend[] | null>;
   /** Earlier releases lack this call. */
   lookupStatus(): Promise<LookupStatus>;
   /**

@@ -1,6 +1,6 @@
 // The witness role of the ShardReplica class: it keeps a backup of the Directory's record (configuration and shard
-// map), and returns it if the Directory has fallen behind. It belongs to no shard. A class of its own would need a
-// migration in every user's wrangler.toml.
+// map), and returns it if the Directory has fallen behind or an edge cannot reach it. It belongs to no shard. A class
+// of its own would need a migration in every user's wrangler.toml.
 import type { Position } from '../../core/directory/position.ts';
 import {
   isAhead,
@@ -9,6 +9,8 @@ import {
   type WitnessReply,
   witnessAccepts,
 } from '../../core/directory/witnesses.ts';
+import { snapshotOfRecord } from '../directory/record-snapshot.ts';
+import type { WitnessedSnapshot } from '../interfaces/witness.ts';
 
 /**
  * A row may have 2 MB, and a record holds a configuration of 1 MiB and the map and registrations of up to 2,560
@@ -21,14 +23,31 @@ const TABLE = 'CREATE TABLE IF NOT EXISTS witnessCopy (part INTEGER PRIMARY KEY,
 export function handleOffer(storage: DurableObjectStorage, offer: WitnessOffer): WitnessReply {
   const { position, text } = offer;
   const { sql } = storage;
-  sql.exec(TABLE);
-  const held = JSON.parse(read(sql, 'part = 0') || 'null') as Position | null;
+  const held = heldPosition(sql);
   if (position !== null && text !== null && witnessAccepts(held, position)) {
     storage.transactionSync(() => write(sql, { position, text }));
     return { position, text: null };
   }
   if (held === null) return { position: null, text: null, ...keepJurisdiction(sql, offer.jurisdiction) };
   return { position: held, text: isAhead(held, position) ? read(sql, 'part > 0') : null };
+}
+
+/** Every new isolate calls while the Directory is down, so a record is parsed only once. */
+const snapshots = new WeakMap<DurableObjectStorage, WitnessedSnapshot>();
+
+export async function readSnapshot(storage: DurableObjectStorage): Promise<WitnessedSnapshot | null> {
+  const position = heldPosition(storage.sql);
+  if (position === null) return null;
+  const known = snapshots.get(storage);
+  if (known?.position.id === position.id) return known;
+  const snapshot = await snapshotOfRecord({ position, text: read(storage.sql, 'part > 0') });
+  snapshots.set(storage, snapshot);
+  return snapshot;
+}
+
+function heldPosition(sql: SqlStorage): Position | null {
+  sql.exec(TABLE);
+  return JSON.parse(read(sql, 'part = 0') || 'null');
 }
 
 /** The first jurisdiction that was offered stays. */

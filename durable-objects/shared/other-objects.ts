@@ -4,7 +4,7 @@
 import { homeOf, singleObject } from '../../core/config/named-objects.ts';
 import type { Region } from '../../core/config/values/regions.ts';
 import { isNamespace, missingBindingsOf, type ObjectBinding } from '../../core/directory/missing-bindings.ts';
-import { WITNESS_NAMES, witnessRegion } from '../../core/directory/witnesses.ts';
+import { witnessObject } from '../../core/directory/witnesses.ts';
 import type { NewEvent } from '../../core/events/event.ts';
 import type { DirectoryRpc, ShardGroup } from '../interfaces/directory.ts';
 import type { ShardReplicaRpc } from '../interfaces/shard-replica.ts';
@@ -36,9 +36,7 @@ export function witnessOf(
   witness: number,
 ): WitnessRpc {
   const suffix = bound(env, 'DIRECTORY').idFromName('directory').equals(directory) ? '' : `/${directory}`;
-  const id = bound(env, 'SHARD_REPLICA').idFromName(`${WITNESS_NAMES[witness]}${suffix}`);
-  const locationHint = witnessRegion(witness, homeOf(env.ROUNDEL_HOME)) as DurableObjectLocationHint;
-  return env.SHARD_REPLICA.get(id, { locationHint }) as unknown as WitnessRpc;
+  return witnessObject(bound(env, 'SHARD_REPLICA'), witness, homeOf(env.ROUNDEL_HOME), suffix);
 }
 
 /** Empties the replicas of a group that has left the map. Never rejects; false if a storage may still be in use. */

@@ -176,9 +176,12 @@ it('`staleness.configMs` sets how long requests proceed without calling the Dire
   expect((await send({ headers: { 'test-later-ms': '55000' } })).status).toBe(202);
 });
 
-it('a new isolate that cannot reach the Directory uses its data center’s snapshot, for an hour', async () => {
+it('a new isolate that reaches neither the Directory nor its witnesses uses its data center’s snapshot, for an hour', async () => {
   const cutOff = (headers = {}) =>
-    send({ path: '/page', headers: { 'test-new-isolate': 'yes', 'test-fail': 'snapshot', ...headers } });
+    send({
+      path: '/page',
+      headers: { 'test-new-isolate': 'yes', 'test-fail': 'snapshot witnessedSnapshot', ...headers },
+    });
   await change({ basicAuth: { users: { ann: hashOf('right') } } });
   expect((await afterPause('/page')).status).toBe(401);
   await waitUntil(async () => (await cutOff()).status === 401);
@@ -187,5 +190,9 @@ it('a new isolate that cannot reach the Directory uses its data center’s snaps
     cutOff({ 'test-admin-token': 'another token' }),
   ]);
   expect([allowed.status, allowed.body, ofOtherDeployment.status]).toEqual([200, 'the page', 503]);
+  await waitUntil(async () =>
+    (await product.api.events()).events.some(({ type }) => type === 'config-unverified'),
+  );
   expect((await cutOff({ 'test-later-ms': '3600000' })).status).toBe(503);
+  await waitUntil(async () => (await cutOff({ 'test-fail': 'snapshot' })).status === 401);
 });

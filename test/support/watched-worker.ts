@@ -3,7 +3,7 @@
 // `Test-Later-Ms` advances the edge's clock.
 // `Test-New-Isolate` serves the request from a new isolate of the same data center, with `Test-Admin-Token` as its
 // secret.
-// `Test-Fail` names a method that fails, and `Test-Hold` one whose reply is held until a lookup has been sent.
+// `Test-Fail` names methods that fail, and `Test-Hold` one whose reply is held until a lookup has been sent.
 import { separateEdge } from '../../worker/isolate/compose.ts';
 import type { Edge } from '../../worker/isolate/edge.ts';
 import { serve } from '../../worker/serve.ts';
@@ -67,7 +67,7 @@ function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
       if (typeof name !== 'string' || name === 'then') return undefined;
       return async (...args: unknown[]) => {
         calls.push((args[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);
-        if (headers.get('test-fail') === name) throw new Error('Network connection lost.');
+        if (headers.get('test-fail')?.split(' ').includes(name)) throw new Error('Network connection lost.');
         const reply = await stub[name]?.(...args);
         const isHeld = () =>
           headers.get('test-hold') === name && !calls.some((call) => call.endsWith('lookup'));

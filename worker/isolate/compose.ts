@@ -13,6 +13,7 @@ import { SliceState } from '../../core/cache/slices/slice-state.ts';
 import { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
+import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import { confineWorker, jurisdictionSetting } from '../../core/directory/jurisdiction.ts';
 import {
   isNamespace,
@@ -20,6 +21,7 @@ import {
   missingBindingsOf,
   type ObjectBinding,
 } from '../../core/directory/missing-bindings.ts';
+import { witnessObject } from '../../core/directory/witnesses.ts';
 import { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
@@ -45,6 +47,7 @@ import { deploymentKeyOf } from './deployment-key.ts';
 import type { Edge } from './edge.ts';
 import { EndedSessions } from './ended-sessions.ts';
 import { ExplainTokens } from './explain-tokens.ts';
+import { type FallbackSources, loadFallback, reportFallback } from './fallback-snapshot.ts';
 import { Passwords } from './passwords.ts';
 import { PlatformCache } from './platform-cache.ts';
 import { PoolRegistry } from './pool-registry.ts';
@@ -166,6 +169,15 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   };
   const shared = new SharedSnapshots({ now, random, cache: latestSealed });
   const isSupervised = env.ROUNDEL_HEARTBEAT_KEY !== undefined;
+  const monitor: Edge['healthMonitor'] = (pool, vantage) =>
+    healthMonitor<HealthMonitorRpc>(bound('HEALTH_MONITOR'), pool, vantage);
+  const sources: FallbackSources = {
+    now,
+    shared,
+    witness: (number) => witnessObject(bound('SHARD_REPLICA'), number, homeOf(env.ROUNDEL_HOME)),
+    healthMonitor: monitor,
+    shippedDigest: () => SHIPPED_CONFIG.digest(),
+  };
   const snapshots = new SnapshotSource({
     now,
     random,
@@ -173,6 +185,11 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     sleep,
     proofs,
     shared,
+    fallback: {
+      load: (request) => loadFallback(sources, request),
+      report: (fallback, background) =>
+        reportFallback(fallback, now(), (event) => telemetry.event(event, background)),
+    },
     missingBindings,
     isSupervised,
   });
@@ -262,7 +279,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     }),
     telemetry,
     directory,
-    healthMonitor: (pool, vantage) => healthMonitor<HealthMonitorRpc>(bound('HEALTH_MONITOR'), pool, vantage),
+    healthMonitor: monitor,
     purgeCoordinator: () => single<PurgeCoordinatorRpc>(bound('PURGE_COORDINATOR'), 'purge-coordinator'),
     backupDriver: () => single<BackupDriverRpc>(bound('PURGE_COORDINATOR'), 'backup-driver'),
     telemetryObject,

@@ -2,7 +2,8 @@
 // the singleton Durable Object that stores them. While the Directory is reachable, the snapshot is kept younger than
 // `staleness.configMs` by checks: polling the Directory, comparing the version numbers in shards' replies, or adopting
 // the checks of other isolates in the data center. The older it is, the longer a request waits for the Directory, which
-// may be on another continent. If that wait times out, the old snapshot is used.
+// may be on another continent. If that wait times out, the old snapshot is used, or in a new isolate a fallback
+// (fallback-snapshot.ts).
 //
 // One request at a time queries the Directory, and leaves the reply in plain variables. Other requests poll these with
 // their own timers: a promise that another request resolves may continue in the wrong context, or hang if that request
@@ -26,6 +27,7 @@ import { ELECTION_MS_MAX, winsElection } from '../../runtime/election.ts';
 import type { Background } from '../../runtime/waiting.ts';
 import type { NewestAsOf } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';
+import { FALLBACK_MS_MAX, type Fallback } from './fallback-snapshot.ts';
 import { type CacheUser, SEALED_READ_MS } from './sealed-cache.ts';
 import type { SharedSnapshots } from './shared-snapshots.ts';
 
@@ -35,7 +37,13 @@ const WAIT_SHARE_OF_AGE = 1 / 40;
 const CHECK_WAIT_MS_MIN = 100;
 /** Reached at an age of one minute. Enough for a Directory that is far. */
 const CHECK_WAIT_MS_MAX = 1_500;
+/** A healthy Directory replies within this time, even if it is far and has to start. */
 const FIRST_WAIT_MS = 2000;
+/** How long a visitor waits for a first snapshot while a reply may still come. */
+const VISITOR_WAIT_MS = 10_000;
+/** A new isolate waits out a backoff up to this long, which allows two retries for a Directory that is restarting. */
+const SHORT_BACKOFF_MS = 100;
+const FALLBACK_RETRY_MS = 1_000;
 /** The longest that a self-hosted start may take. */
 const START_WAIT_MS = 600_000;
 /** For this long after a request's wait has timed out, other requests use the old snapshot without waiting. */
@@ -72,6 +80,11 @@ export interface SnapshotSourceDependencies {
   /** Passive health checks to send with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
   readonly shared?: SharedSnapshots;
+  readonly fallback?: {
+    load(request: CacheUser): Promise<Fallback | null>;
+    /** Tells the operator that this isolate routes by it. */
+    report(fallback: Fallback, background: Background): void;
+  };
   /** The clause that names the bindings which this Worker lacks. */
   readonly missingBindings?: string | null;
   /** A supervisor ends this process unless it gets a snapshot, so requests wait for the first instead of failing. */
@@ -103,8 +116,10 @@ export class SnapshotSource {
   readonly #sharingSwitch = new SharingSwitch();
   #snapshot: EdgeSnapshot | null = null;
   #formerMap: ShardMap | null = null;
-  /** The snapshot is from the data center's cache, and the Directory has never replied to this isolate. */
+  /** The snapshot is a fallback, and the Directory has never replied to this isolate. */
   #isFallback = false;
+  /** Until then a fallback is being loaded, unless that has died with its request. */
+  #loadingUntil = Number.NEGATIVE_INFINITY;
   /** The age limits for requests that are routed. */
   #limits = DEFAULT_AGE_LIMITS;
   /** When the last successful check was sent. */
@@ -182,7 +197,7 @@ export class SnapshotSource {
     return this.#current(background, null, this.#deps.now());
   }
 
-  /** As `current`, but younger than `staleness.configMs`. */
+  /** As `current`, but younger than `staleness.configMs`. A new isolate waits longer, and may use a fallback. */
   forRouting(request: CacheUser, background: Background, nowMs: number): Current {
     return this.#current(background, request, nowMs);
   }
@@ -238,23 +253,45 @@ export class SnapshotSource {
   }
 
   async #waitForFirst(caller: SnapshotCaller): Promise<EdgeSnapshot | null> {
-    const isUsable = () => caller.request !== null || this.#provisionalAt <= this.#checkedAt;
-    await this.#waitFor(() => this.#snapshot !== null && isUsable(), FIRST_WAIT_MS, caller);
+    const { request, background } = caller;
+    const isChecked = () => this.#snapshot !== null && this.#provisionalAt <= this.#checkedAt;
+    if (request === null) await this.#waitFor(isChecked, FIRST_WAIT_MS, caller);
     // The supervisor reads a refusal from the readiness probe.
-    const isOver = () => this.#snapshot !== null || (caller.request === null && this.#refusal !== null);
+    const isOver = () => this.#snapshot !== null || (request === null && this.#refusal !== null);
     if (this.#deps.isSupervised) await this.#waitFor(isOver, START_WAIT_MS, caller);
-    const sharing = this.#sharingFor(caller);
-    // Read again: another isolate may have left a newer one meanwhile.
-    const stored = this.#snapshot === null ? await sharing?.shared.read(sharing.user) : null;
-    if (stored && this.#snapshot === null) {
-      this.#snapshot = stored.snapshot;
-      this.#isFallback = true;
-      this.#gaveUpAt = this.#deps.now();
-      // Without a measured time, later requests would wait the longest.
-      this.#roundTrip.record(0);
-    }
+    else if (request !== null) await this.#waitForAnySource(request, background);
     this.#shareSnapshot(caller);
     return this.#snapshot;
+  }
+
+  /** Keeps querying the Directory, and once that is late or failing, loads a fallback too. The first to arrive is used. */
+  #waitForAnySource(request: CacheUser, background: Background): Promise<void> {
+    const { now } = this.#deps;
+    const lateAt = now() + FIRST_WAIT_MS;
+    const poll = (): boolean => {
+      if (this.#snapshot !== null) return true;
+      const isLate = now() >= lateAt;
+      const isFailing = this.#backoff.leftMs(now()) > SHORT_BACKOFF_MS;
+      if ((isLate || isFailing) && now() >= this.#loadingUntil + FALLBACK_RETRY_MS)
+        background.waitUntil(this.#loadFallback(request, background));
+      // Every source has failed, so there is no reply to wait for.
+      return isLate && isFailing && now() >= this.#loadingUntil;
+    };
+    return this.#waitFor(poll, VISITOR_WAIT_MS, { request, background });
+  }
+
+  async #loadFallback(request: CacheUser, background: Background): Promise<void> {
+    const { now, fallback } = this.#deps;
+    this.#loadingUntil = now() + FALLBACK_MS_MAX;
+    const loaded = await fallback?.load(request);
+    this.#loadingUntil = now();
+    if (!loaded || this.#snapshot !== null) return;
+    this.#snapshot = loaded.snapshot;
+    this.#isFallback = true;
+    this.#gaveUpAt = now();
+    // Without a measured time, later requests would wait the longest.
+    this.#roundTrip.record(loaded.roundTripMs);
+    fallback?.report(loaded, background);
   }
 
   async #waitForCheck(caller: SnapshotCaller): Promise<EdgeSnapshot | null> {
@@ -376,6 +413,7 @@ export class SnapshotSource {
       this.#backoff.recordSuccess();
       this.#roundTrip.record(now() - sentAt);
       this.#install(merge(this.#isFallback ? null : this.#snapshot, reply));
+      if (this.#isFallback) this.#shareAt = Number.NEGATIVE_INFINITY;
       this.#isFallback = false;
       if (reply.isProvisional) {
         this.#provisionalAt = now();
@@ -423,7 +461,7 @@ export class SnapshotSource {
     const snapshot = this.#snapshot;
     const nowMs = this.#deps.now();
     const isDue = nowMs >= this.#shareAt && nowMs - this.#checkedAt < this.#limits.trustedMs;
-    if (caller.request === null || snapshot === null || !isDue) return null;
+    if (caller.request === null || snapshot === null || this.#isFallback || !isDue) return null;
     const sharing = this.#sharingFor(caller);
     const kept = sharing?.shared.keep(sharing.user, { snapshot, checkedAt: this.#checkedAt });
     this.#shareAt = kept?.dueAt ?? Number.POSITIVE_INFINITY;

@@ -24,7 +24,7 @@ export interface SealedCacheDependencies {
   deployment(): string;
 }
 
-/** Longest wait for an entry. */
+/** Longest wait for an entry that only saves a call. */
 export const SEALED_READ_MS = 50;
 const NONCE_BYTES = 12;
 
@@ -45,8 +45,8 @@ export class SealedCache {
     return Boolean(this.#deps.secret) && isOnCloudflare(user);
   }
 
-  /** Null if there is no such entry, it is not of this deployment, or it does not come at once. Never rejects. */
-  read(user: CacheUser, name: string): Promise<unknown> {
+  /** Null if there is no such entry, it is not of this deployment, or it does not come in time. Never rejects. */
+  read(user: CacheUser, name: string, limitMs = SEALED_READ_MS): Promise<unknown> {
     const reading = this.#use(user, name, async (cache, url, key) => {
       const response = await cache.match(url);
       if (response === undefined) return null;
@@ -55,7 +55,7 @@ export class SealedCache {
       const plain = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, key, bytes.subarray(NONCE_BYTES));
       return JSON.parse(new TextDecoder().decode(plain));
     });
-    return within(reading, SEALED_READ_MS);
+    return within(reading, limitMs);
   }
 
   /** Never rejects. */

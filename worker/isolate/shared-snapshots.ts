@@ -60,11 +60,13 @@ export class SharedSnapshots {
   }
 
   read(user: CacheUser): Promise<StoredSnapshot | null> {
-    return this.#reads.run('', async () => {
-      const found = (await this.#deps.cache.read(user, 'snapshot')) as StoredSnapshot | null;
-      this.#stored = found ?? this.#stored;
-      return this.peek();
-    });
+    return this.#reads.run('', () => this.readWithin(user, SEALED_READ_MS));
+  }
+
+  async readWithin(user: CacheUser, limitMs: number): Promise<StoredSnapshot | null> {
+    const found = (await this.#deps.cache.read(user, 'snapshot', limitMs)) as StoredSnapshot | null;
+    this.#stored = found ?? this.#stored;
+    return this.peek();
   }
 
   /**

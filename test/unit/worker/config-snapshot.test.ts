@@ -123,11 +123,11 @@ it.for([
   [true, 1],
   [false, null],
 ] as const)(
-  'a request waits for a slow first snapshot only under a supervisor: %s',
+  'a request waits over ten seconds for its first snapshot only under a supervisor: %s',
   async ([isSupervised, version]) => {
     const { directory, getCurrent } = setUp(2_000, null, isSupervised);
-    directory.latencyMs = 3_000;
-    expect(await getCurrent(5_000, new Request('http://a.test/'))).toMatchObject({ version });
+    directory.latencyMs = 11_000;
+    expect(await getCurrent(12_000, new Request('http://a.test/'))).toMatchObject({ version });
   },
 );
 

@@ -1,7 +1,7 @@
 // Generates the requests of a simulated site: random arrivals, with data centers and pages chosen by Zipf's law.
 import { type Random, seededRandom } from '../../../core/random.ts';
 import { GRAIN_MS, isolatesFor, zipfShares } from '../../cost/meter/geography.ts';
-import type { WorldRequest, WorldRun } from '../../cost/meter/world-protocol.ts';
+import type { ObjectFault, WorldRequest, WorldRun } from '../../cost/meter/world-protocol.ts';
 
 export interface Page {
   readonly maxAge: number;
@@ -10,7 +10,8 @@ export interface Page {
   readonly takesMs: number;
 }
 
-export interface Site extends Pick<WorldRun, 'backendFaults' | 'objectFault'> {
+export interface Site extends Pick<WorldRun, 'backendFaults'> {
+  readonly objectFault?: ObjectFault;
   readonly rps: number;
   readonly dataCenters: number;
   /** The most popular first. */
@@ -82,7 +83,7 @@ export function runOf(site: Site, seed: number): WorldRun {
     untilMs,
     backendFaults,
     hasRelease,
-    ...(objectFault && { objectFault }),
+    objectFaults: objectFault ? [objectFault] : [],
   };
 }
 

@@ -14,12 +14,23 @@ interface Located extends Pick<ObjectCalls, 'binding' | 'name' | 'place'> {
 }
 
 const SLOW_OBJECT_MS = 3_000;
+/** With the flags that workerd sets. */
+const ERRORS = {
+  failing: { message: 'Network connection lost.', retryable: true },
+  reset: {
+    message: 'Durable Object storage operation exceeded timeout which caused object to be reset.',
+    overloaded: true,
+    durableObjectReset: true,
+  },
+  overloaded: { message: 'Durable Object is overloaded.', overloaded: true },
+  undeployed: { message: 'no such actor class', durableObjectReset: true },
+};
 
 const objects = new Map<string, Located>();
 /** The deployment is set up while time stands still, so nothing may take time until then. */
 let hasLatency = false;
 let faults: (NetworkFaults & Random) | null = null;
-let objectFault: ObjectFault | null = null;
+let objectFaults: readonly ObjectFault[] = [];
 
 export function enableLatency(): void {
   hasLatency = true;
@@ -29,8 +40,8 @@ export function enableFaults(wanted: NetworkFaults, seed: number): void {
   faults = { ...wanted, ...seededRandom(seed) };
 }
 
-export function enableObjectFault(wanted: ObjectFault): void {
-  objectFault = wanted;
+export function enableObjectFaults(wanted: readonly ObjectFault[]): void {
+  objectFaults = wanted;
 }
 
 function currentRegion(): SimulatedRegion {
@@ -67,13 +78,21 @@ export function deliverCall({ binding, id, locationHint, method, args, send }: O
       const second = Math.floor(now() / 1_000);
       object.bySecond.set(second, (object.bySecond.get(second) ?? 0) + 1);
       object.byMethod[method] = (object.byMethod[method] ?? 0) + 1;
-      if (objectFault?.binding !== binding || now() < START_MS + objectFault.fromMs) return send(sent);
-      if (objectFault.type === 'failing') throw new Error('Network connection lost.');
-      return objectFault.type === 'slow'
-        ? pause(SLOW_OBJECT_MS).then(() => send(sent))
-        : new Promise(() => {});
+      const fault = faultOf(object);
+      if (fault === undefined) return send(sent);
+      if (fault === 'slow') return pause(SLOW_OBJECT_MS).then(() => send(sent));
+      if (fault === 'absent') return new Promise(() => {});
+      throw Object.assign(new Error(), ERRORS[fault]);
     });
   return faults === null ? deliver() : withFaults(faults, object, deliver);
+}
+
+function faultOf(object: Located): ObjectFault['type'] | undefined {
+  const atMs = now() - START_MS;
+  return objectFaults.find(
+    ({ binding, names = '', fromMs, untilMs = Infinity }) =>
+      binding === object.binding && fromMs <= atMs && atMs < untilMs && object.name.match(names),
+  )?.type;
 }
 
 async function withFaults(

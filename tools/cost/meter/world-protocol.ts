@@ -6,7 +6,7 @@ import type { Account } from './protocol.ts';
 export type WorldRequest = readonly [atMs: number, isolate: number, target: number, client: number];
 
 export interface WorldTarget {
-  readonly method: 'GET' | 'POST';
+  readonly method: 'GET' | 'POST' | 'PUT';
   readonly url: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** Without it, a POST sends a short form. */
@@ -37,11 +37,15 @@ export interface BackendFault {
   readonly untilMs?: number;
 }
 
-/** Calls to the objects of one class take three seconds longer, fail at once, or never get a reply. */
+/** Calls to the objects of one class take three seconds longer (`slow`), never get a reply (`absent`), or fail at once. */
 export interface ObjectFault {
   readonly binding: string;
-  readonly type: 'slow' | 'failing' | 'absent';
+  /** A regular expression for the objects' names. Default: all. */
+  readonly names?: string;
+  readonly type: 'slow' | 'absent' | 'failing' | 'reset' | 'overloaded' | 'undeployed';
   readonly fromMs: number;
+  /** Default: it lasts. */
+  readonly untilMs?: number;
 }
 
 export interface WorldRun {
@@ -56,7 +60,7 @@ export interface WorldRun {
   readonly untilMs: number;
   readonly faults?: NetworkFaults;
   readonly backendFaults?: readonly BackendFault[];
-  readonly objectFault?: ObjectFault;
+  readonly objectFaults?: readonly ObjectFault[];
   /** A new release takes over at `fromMs`. It cannot read what the old one sealed in the data centers' caches. */
   readonly hasRelease?: boolean;
 }

@@ -11,7 +11,7 @@ import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
 import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
-import { deliverCall, enableFaults, enableLatency, enableObjectFault, takeObjectCalls } from './network.ts';
+import { deliverCall, enableFaults, enableLatency, enableObjectFaults, takeObjectCalls } from './network.ts';
 import {
   dropSealedEntries,
   enableCacheLatency,
@@ -53,7 +53,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   enableLatency();
   enableCacheLatency();
   if (run.faults) enableFaults(run.faults, seed);
-  if (run.objectFault) enableObjectFault(run.objectFault);
+  enableObjectFaults(run.objectFaults ?? []);
   enableBackendFaults(run.backendFaults ?? []);
   const due = objectsDue(env);
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
@@ -115,7 +115,7 @@ function requestOf(
   return new Request(url, {
     method,
     headers: { ...headers, 'CF-Connecting-IP': `2001:db8:${center.toString(16)}:${client.toString(16)}::1` },
-    body: method === 'POST' ? body : null,
+    body: method === 'GET' ? null : body,
     cf: { colo: `DC${center}`, ...REGION_LOCATIONS[regionOf(center)] },
   }) as Request<unknown, IncomingRequestCfProperties>;
 }

@@ -157,7 +157,7 @@ describe('faults', () => {
       ),
       visits: [0, 1_000].flatMap((atMs) => [0, 1, 2, 3].map((target) => [atMs, 0, target, 0] as const)),
       backendFaults: TYPES.map((type) => ({ host: `${type}.test`, type, fromMs: 1_000 })),
-      objectFault: { binding: 'TELEMETRY', type: 'failing', fromMs: 1_000 },
+      objectFaults: [{ binding: 'TELEMETRY', type: 'failing', fromMs: 1_000 }],
       fromMs: 1_000,
       untilMs: 2_000,
     };
