@@ -4,6 +4,7 @@ import { evictDurableObject, runDurableObjectAlarm, runInDurableObject } from 'c
 import { afterEach, expect, it, vi } from 'vitest';
 import { REDACTED } from '../../core/config/secrets.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
+import { witnessOf } from '../../durable-objects/shared/other-objects.ts';
 import { eventually } from '../support/eventually.ts';
 import { clearFaults, setFault } from '../support/faults/fault-table.ts';
 import { directoryStub, eventsOf, freshDirectory, KNOWS_NOTHING, replace, stubOf, web } from './stubs.ts';
@@ -55,6 +56,20 @@ it('keeps API changes until another file is deployed, or an earlier one by a rol
   expect(await deploy(reformatted)).toMatchObject({ version: 3, config: named('by-api') });
   expect(await deploy(named('two'))).toMatchObject({ version: 4, config: named('two') });
   expect(await deploy(reformatted)).toMatchObject({ version: 5, config: named('one') });
+});
+
+it("reaches the witnesses, whose snapshot is then the Directory's", async () => {
+  const { directory, stub, deploy } = site();
+  for (const boundMs of [3_000, 4_000]) {
+    await deploy({ ...web(), staleness: { boundMs }, shards: { cache: { replicas: 1 } } });
+    const { version, boundSince, config, shardMap, deployment } = await directory.snapshot(KNOWS_NOTHING);
+    await eventually(async () =>
+      expect(await witnessOf(env, stub.id, 0).witnessedSnapshot()).toMatchObject({
+        shippedDigests: [SHIPPED_CONFIG.digest()],
+        snapshot: { version, boundSince, config, shardMap, deployment },
+      }),
+    );
+  }
 });
 
 it('takes a file that was saved with its version', async () => {
