@@ -94,7 +94,7 @@ export function metered<C extends ObjectClass>(kind: string, binding: string, Ba
 }
 
 /** Due alarms, and objects that have been idle for long, for `env`'s objects. */
-export function objectsDue(env: object): readonly DueSource[] {
+export function objectsDue(env: object, { hasLatency = false } = {}): readonly DueSource[] {
   const stubOf = (object: string): MeteredObject => {
     const namespace = Reflect.get(env, namespaces.get(object) ?? '') as DurableObjectNamespace;
     return namespace.get(namespace.idFromString(object)) as unknown as MeteredObject;
@@ -103,8 +103,8 @@ export function objectsDue(env: object): readonly DueSource[] {
     {
       at: () => (alarms.size === 0 ? null : Math.min(...alarms.values())),
       run() {
-        // An eviction at this instant would abort the alarm, so that alarm rings in the next pass.
-        const leaving = idleFor(HIBERNATES_AFTER_MS);
+        // An eviction at this instant would abort an alarm that takes time, so it rings in the next pass.
+        const leaving = hasLatency ? idleFor(HIBERNATES_AFTER_MS) : [];
         for (const [object, at] of alarms) {
           if (at > now() || leaving.includes(object)) continue;
           alarms.delete(object);

@@ -55,7 +55,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   if (run.faults) enableFaults(run.faults, seed);
   enableObjectFaults(run.objectFaults ?? []);
   enableBackendFaults(run.backendFaults ?? []);
-  const due = objectsDue(env);
+  const due = objectsDue(env, { hasLatency: true });
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
   const edges = new Map<number, Edge>();
   const lastVisits = new Map(visits.map(([, isolate], number) => [isolate, number]));
