@@ -87,7 +87,7 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
         backends,
         strategy: { type, key: [oneOf(random, KEYS), 'path' as const] },
         panic: { threshold: oneOf(random, [0, 0.5, 1]) },
-        retry: { attemptsMax: oneOf(random, [1, 2, 3]), backoffMs: 1 },
+        retry: { attemptsMax: oneOf(random, [1, 2, 3]), backoffMs: 1, waitMs: 0 },
         ...(isProbed ? { health } : {}),
         // Fallbacks lead only forward, so that there is no loop.
         ...(number + 1 < POOLS && random.next() < 0.3 ? { fallbackPool: `p${number + 1}` } : {}),
@@ -177,7 +177,9 @@ describe('explain for many random pools and requests', { tags: 'slow' }, () => {
       expect(live.attempts[0]?.backend ?? null, what).toBe(chosen);
       const tried = live.attempts.map(({ backend }) => backend);
       expect(live.status, what).toBe(response.status);
-      expect(tried.length, what).toBeLessThanOrEqual(prediction.plan?.attemptsMax ?? 0);
+      // Unless retries are off, an attempt that reached nobody does not count.
+      const attemptsMax = prediction.plan?.attemptsMax ?? 0;
+      expect((attemptsMax > 1 ? responded : tried).length, what).toBeLessThanOrEqual(attemptsMax);
       expect([chosen, ...live.laterChoices.map((choice) => choice.chosen)].filter(Boolean), what).toEqual(
         tried,
       );

@@ -146,7 +146,7 @@ describe('--origin', () => {
     const web = {
       backends: [{ id: own.replace(':', '-'), url }],
       strategy: { type: 'round-robin' },
-      health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] }, detectMissing: true },
+      health: { path: '/', timeoutMs: 5_000, expect: { status: ['200-499'] } },
     };
     const id = `site-${documentDigest(JSON.stringify({ urls: [url] })).slice(0, 8)}`;
     const config = { pools: { web }, routes: [{ id, pool: 'web', cache: { enabled: true } }] };
