@@ -41,6 +41,7 @@ import {
   unreportedStatuses,
 } from './health-monitor/probed-backends.ts';
 import { skipProvenProbes } from './health-monitor/skip-proven-probes.ts';
+import { caughtUp, isLaterRound } from './health-monitor/steady-rounds.ts';
 import { SuspicionGate } from './health-monitor/suspicion-gate.ts';
 import { awaitMajority } from './health-monitor/vantage-majority.ts';
 import type { BackendProbeState, HealthMonitorRpc, ProbeRound } from './interfaces/health-monitor.ts';
@@ -77,6 +78,8 @@ const REQUESTS_PER_CHECK = 6;
 const LOOKUP_POLL_MS = 1_000;
 /** Any client can cause a symptom, so it is checked less often than a failure. */
 const SYMPTOM_SPACING_MS = 1_000;
+/** An alarm that is this late may be lost. If it comes after all, it finds nothing due. */
+const ALARM_LATE_MS = 3_000;
 const REPORT_RETRY_MS = 1_000;
 /**
  * How long to wait for the Directory's list of backends that recently served clients. Without it, no probe is skipped.
@@ -92,6 +95,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
   #assignment: Assignment | null = null;
   #state: MonitorState;
   #reporting = false;
+  #round: Promise<void> | null = null;
   /** Epoch ms of the last report to the Directory. */
   #reportedAt = 0;
   /** What is known about how to reach each backend, for the current definition. */
@@ -132,7 +136,10 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
         Date.now() +
         2 *
           Math.min(definition?.health?.intervalMs ?? Infinity, definition?.discovery?.intervalMs ?? Infinity);
-      if (alarmAt !== null && alarmAt <= latestAt) return;
+      if (alarmAt !== null && alarmAt <= latestAt) {
+        if (definition?.health) this.#state = caughtUp(this.#state, alarmAt, definition.health.intervalMs);
+        return;
+      }
       if (alarmAt !== null) this.#state = redefine(this.#state, definition, Date.now());
       await this.#scheduleAlarm();
     });
@@ -154,6 +161,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
   }
 
   async status(): Promise<Record<string, BackendProbeState>> {
+    this.#replaceLostAlarm();
     return probeStates(this.#state);
   }
 
@@ -197,6 +205,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
   }
 
   async verify(pool: string, backend: string, failure: string, symptom?: Symptom): Promise<SuspicionReply> {
+    this.#replaceLostAlarm();
     const known = this.#assignment?.pool === pool ? probedBackend(this.#state, backend) : undefined;
     if (known === undefined || known.nextProbeAt === null) return 'not-probed';
     if (known.health.state === 'unhealthy') return 'confirmed';
@@ -213,8 +222,19 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     });
   }
 
+  override alarm(): Promise<void> {
+    this.#round ??= this.#runRound().finally(() => {
+      this.#round = null;
+    });
+    return this.#round;
+  }
+
+  #replaceLostAlarm(): void {
+    if (this.#dueAt() < Date.now() - ALARM_LATE_MS) this.ctx.waitUntil(this.alarm());
+  }
+
   /** Sets the next alarm whatever goes wrong. */
-  override async alarm(): Promise<void> {
+  async #runRound(): Promise<void> {
     try {
       await this.#withLookups(this.#probeDue());
       await this.#report();
@@ -288,7 +308,8 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     // A lookup would time out in the platform's queue behind probes that hang.
     const reserved = this.#finder.nextAt() === null ? 0 : 1;
     await Promise.all(Array.from({ length: PROBES_AT_ONCE - reserved }, worker));
-    this.#store.writeState(this.#state);
+    // With lookups, the alarm does not tell when the next round is.
+    if (reserved > 0 || !isLaterRound(this.#store.state, this.#state)) this.#store.writeState(this.#state);
     await Promise.all(reports);
     if (probesAny) await this.#sendHeartbeat(health.intervalMs);
   }
@@ -391,12 +412,16 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
 
   /** Sets the object's only alarm for whatever is due next, or removes it if nothing is. */
   async #scheduleAlarm(): Promise<void> {
+    const dueAt = this.#dueAt();
+    await (dueAt === Infinity ? this.ctx.storage.deleteAlarm() : this.ctx.storage.setAlarm(dueAt));
+  }
+
+  #dueAt(): number {
     const probeAt = earliestProbeAt(this.#state);
     const hasUnreported =
       this.#finder.hasUnreported() || Object.keys(unreportedStatuses(this.#state)).length > 0;
     const retryAt = hasUnreported ? Date.now() + REPORT_RETRY_MS : null;
-    const dueAt = Math.min(probeAt ?? Infinity, retryAt ?? Infinity, this.#finder.nextAt() ?? Infinity);
-    await (dueAt === Infinity ? this.ctx.storage.deleteAlarm() : this.ctx.storage.setAlarm(dueAt));
+    return Math.min(probeAt ?? Infinity, retryAt ?? Infinity, this.#finder.nextAt() ?? Infinity);
   }
 }
 

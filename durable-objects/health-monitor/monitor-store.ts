@@ -1,5 +1,5 @@
 // A health monitor's storage: its assignment (the pool definition to probe) in one row, and the state of its backends
-// in rows of a hundred each. So a round of probes for a usual pool writes one row, and the largest pool still fits.
+// in rows of a hundred each. So a change in a usual pool writes one row, and the largest pool still fits.
 
 import type { Pool } from '../../core/config/schema/schema.ts';
 import type { StoredLookup } from './backend-finder.ts';
@@ -23,7 +23,7 @@ export class MonitorStore {
   readonly #sql: SqlStorage;
   /** The content of each row, to write only rows that have changed. */
   #written: (readonly Entry[])[] = [];
-  #writtenEpoch = -1;
+  #state = EMPTY_STATE;
 
   constructor(sql: SqlStorage) {
     this.#sql = sql;
@@ -67,12 +67,17 @@ export class MonitorStore {
     }
   }
 
+  /** As it was last read or written. */
+  get state(): MonitorState {
+    return this.#state;
+  }
+
   /** Writes only the rows that have changed. O(n). */
   writeState(state: MonitorState): void {
     const rows = rowsOf(state);
     rows.forEach((row, index) => {
       // The first row also has the epoch.
-      if (areSame(this.#written[index], row) && (index > 0 || state.epoch === this.#writtenEpoch)) return;
+      if (areSame(this.#written[index], row) && (index > 0 || state.epoch === this.#state.epoch)) return;
       this.#write(rowName(index), { epoch: state.epoch, backends: Object.fromEntries(row) });
     });
     for (let index = rows.length; index < this.#written.length; index++) {
@@ -83,7 +88,7 @@ export class MonitorStore {
 
   #remember(state: MonitorState): void {
     this.#written = rowsOf(state);
-    this.#writtenEpoch = state.epoch;
+    this.#state = state;
   }
 
   #read(name: string): unknown {

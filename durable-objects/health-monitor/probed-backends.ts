@@ -6,6 +6,7 @@ import { isInRotation } from '../../core/in-rotation.ts';
 import type { BackendHealth, Cadence } from '../../core/load-balancing/health/health.ts';
 import {
   fastIntervalOf,
+  isStatusChangePending,
   newBackendHealth,
   probeDelayMs,
   stepHealth,
@@ -159,7 +160,7 @@ export function applyProbeResult(
   const suspectedUntil = suspicion === undefined ? known.suspectedUntil : nowMs + SUSPICION_MS;
   const isUrgent = suspectedUntil !== undefined && nowMs < suspectedUntil;
   const isCurrent = result.ok && (result.status ?? 0) < 400;
-  const after: ProbedBackend = {
+  const alone: ProbedBackend = {
     ...withoutSuspicion(known),
     health: step.health,
     lastProbeAt: probed.startedAt,
@@ -171,6 +172,8 @@ export function applyProbeResult(
     ...(health.detectMissing &&
       (isCurrent || known.served?.what === what) && { served: { what, isCurrent } }),
   };
+  const peers = Object.values(state.backends).filter((other) => other !== known);
+  const after = inStepWith(peers, alone, nowMs, probed.startedAt + health.intervalMs);
   if (step.healthStatus === undefined)
     return hurryIfAllDown(withBackend(state, state.epoch, probed.id, after), probed.id, false, health, nowMs);
   const epoch = state.epoch + 1;
@@ -184,6 +187,22 @@ export function applyProbeResult(
     unreported: true,
   });
   return hurryIfAllDown(changed, probed.id, true, health, nowMs);
+}
+
+export const isSteady = ({ health, suspectedUntil, spared }: ProbedBackend): boolean =>
+  !isStatusChangePending(health) && suspectedUntil === undefined && spared === 0;
+
+/** Moves the next probe of a backend that has just been probed to that of its peers, if it is no later than `latestAt`. O(n). */
+function inStepWith(
+  peers: readonly ProbedBackend[],
+  backend: ProbedBackend,
+  nowMs: number,
+  latestAt: number,
+): ProbedBackend {
+  if (!isSteady(backend)) return backend;
+  const rounds = peers.filter(isSteady).map(({ nextProbeAt }) => nextProbeAt ?? 0);
+  const nextProbeAt = Math.max(...rounds.filter((at) => at <= latestAt));
+  return nextProbeAt > nowMs ? { ...backend, nextProbeAt } : backend;
 }
 
 /** If the path has left all backends, the application has changed, and none of them is at fault. */

@@ -400,7 +400,11 @@ describe('from a configuration to health statuses', () => {
       await runInObject(monitorStub('spared'), (_, { storage: { sql } }) => {
         const { value } = sql.exec<{ value: string }>("SELECT value FROM monitor WHERE name = 'state'").one();
         const state = JSON.parse(value) as MonitorState;
-        const due = Object.entries(state.backends).map(([id, known]) => [id, { ...known, nextProbeAt: 1 }]);
+        // Equal times would be a round, which is due when the alarm says.
+        const due = Object.entries(state.backends).map(([id, known], nextProbeAt) => [
+          id,
+          { ...known, nextProbeAt },
+        ]);
         const text = JSON.stringify({ ...state, backends: Object.fromEntries(due) });
         sql.exec("UPDATE monitor SET value = ? WHERE name = 'state'", text);
       });
