@@ -6,9 +6,11 @@ export interface FromPlatform {
   readonly cf?: unknown;
 }
 
-export function isOnCloudflare({ cf }: FromPlatform): boolean {
-  return (cf as { readonly colo?: string } | undefined)?.colo !== undefined;
+export function dataCenterOf({ cf }: FromPlatform): string | null {
+  return (cf as { readonly colo?: string } | undefined)?.colo ?? null;
 }
+
+export const isOnCloudflare = (request: FromPlatform): boolean => dataCenterOf(request) !== null;
 
 /** The Accept-Encoding that the client sent, before Cloudflare replaced it. Empty if it sent none. */
 export function clientAcceptEncoding({ cf }: FromPlatform): string {

@@ -101,7 +101,7 @@ const decisionFields = {
   chosen: z.string().nullable(),
   plan: z
     .object({
-      attemptsMax: z.int(),
+      attemptsMax: z.int().describe('Attempts that reach no backend do not count.'),
       notRepeatable: z.string().nullable().describe('Why the request cannot be retried; null if it can.'),
       on: z.array(z.union([z.string(), z.int()])).describe('Failures that trigger a retry.'),
       pausesMaxMs: z.array(z.number()).describe('Maximum backoff before each retry.'),

@@ -113,6 +113,21 @@ export const healthSchema = z
               .describe(
                 "End of the backend's ejection by outlier detection in the responding isolate; epoch ms.",
               ),
+            sharedEjection: z
+              .object({
+                cause: z.string(),
+                at: z.int(),
+                until: z.int(),
+                evidence: z.object({
+                  failures: z.int(),
+                  clients: z.int(),
+                  urls: z.int(),
+                  isolates: z.int(),
+                  dataCenters: z.int(),
+                }),
+              })
+              .optional()
+              .describe('Only while the backend is ejected in every isolate. Times are epoch ms.'),
             reason: z.string(),
             discovered: z
               .object({ url: z.string(), weight: z.number(), priority: z.int() })

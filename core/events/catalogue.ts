@@ -218,7 +218,7 @@ export const CATALOGUE = {
   },
   'backend-ejected': {
     severity: 'warning',
-    when: 'outlier detection ejected the backend in an isolate',
+    when: 'outlier detection ejected the backend in an isolate, or in all if `detail` has `evidence`',
     message: ({ subject, cause }: With<'cause'>) => backendEjected(subject, cause),
     isOptIn: true,
     isSymptom: true,

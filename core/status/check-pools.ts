@@ -101,9 +101,23 @@ function faultOf(
   }
   const failed = latestEvent(...FAILURES);
   const isSlow = failed?.type === 'origin-timeout';
+  if (seen?.sharedEjection) {
+    const { cause, at, evidence } = seen.sharedEjection;
+    const what = backendEjected(subject, cause, evidence);
+    return {
+      backend,
+      type: 'ejected',
+      what,
+      since: at,
+      event: latestEvent('backend-ejected'),
+      isOutlier: true,
+    };
+  }
   // A later health status of `healthy` ends an ejection early, and so does `enable`.
   const ejected = latestEvent('backend-ejected', 'backend-healthy', 'backend-enabled');
-  const until = ejected?.type === 'backend-ejected' ? Number(ejected.detail.until) : 0;
+  // The Directory knows best whether a shared ejection lasts.
+  const until =
+    ejected?.type === 'backend-ejected' && !ejected.detail.evidence ? Number(ejected.detail.until) : 0;
   if (Math.max(seen?.ejectedUntil ?? 0, until) > nowMs) {
     const cause = ejected?.type === 'backend-ejected' ? detailOf(ejected).cause : 'too many requests failed';
     return {

@@ -15,7 +15,10 @@ export type StatusReply<T> =
   | { readonly type: 'known'; readonly value: T }
   | { readonly type: 'silent'; readonly why: string };
 
-export type BackendSeen = Pick<BackendHealth, 'state' | 'since' | 'reason' | 'ejectedUntil'> & {
+export type BackendSeen = Pick<
+  BackendHealth,
+  'state' | 'since' | 'reason' | 'ejectedUntil' | 'sharedEjection'
+> & {
   readonly vantages: Readonly<
     Record<string, Pick<BackendHealth['vantages'][string], 'lastProbeAt' | 'lastError' | 'isTimeout'>>
   >;

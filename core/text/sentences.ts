@@ -20,8 +20,17 @@ const CAUSES = new Map([
 export const poolOverloaded = (pool: string, reason: string): string =>
   `pool ${plain(pool)} is overloaded and rejects requests: ${CAUSES.get(reason) ?? plain(reason)}`;
 
-export const backendEjected = (backend: string, cause: string): string =>
-  `backend ${plain(backend)} is ejected by outlier detection: ${CAUSES.get(cause) ?? plain(cause)}`;
+/** `evidence`: that of an ejection in all isolates. */
+export function backendEjected(
+  backend: string,
+  cause: string,
+  evidence?: Readonly<Record<'failures' | 'clients' | 'urls' | 'isolates', number>>,
+): string {
+  const what = `backend ${plain(backend)} is ejected by outlier detection: ${CAUSES.get(cause) ?? plain(cause)}`;
+  if (evidence === undefined) return what;
+  const { failures, clients, urls, isolates } = evidence;
+  return `${what} (${failures} failed requests of ${clients} clients for ${urls} URLs, reported by ${isolates} isolates)`;
+}
 
 /** `detail` is the event's detail text. A leading backend name is removed from it. */
 export function backendFails(backend: string, detail: string): string {

@@ -4,16 +4,20 @@ import { PollRate } from '../../core/directory/shared-checks.ts';
 import { hasHigherNumbers } from '../../core/directory/witnesses.ts';
 import type { LatestVersions, SnapshotReply, SnapshotRequest } from '../interfaces/directory.ts';
 import type { BackendHealth } from './backend-health.ts';
+import { BackendReports } from './backend-reports.ts';
 import type { DirectoryState } from './directory-state.ts';
+import { watchMonitors } from './monitor-watchdog.ts';
 
 export class EdgeSnapshots {
   readonly #state: DirectoryState;
   readonly #health: BackendHealth;
+  readonly #reports: BackendReports;
   readonly #pollRate = new PollRate();
 
   constructor(state: DirectoryState, health: BackendHealth) {
     this.#state = state;
     this.#health = health;
+    this.#reports = new BackendReports(state);
   }
 
   async snapshot(edge: SnapshotRequest): Promise<SnapshotReply> {
@@ -25,6 +29,9 @@ export class EdgeSnapshots {
     if (hasHigherNumbers(edge, state.record.numbers())) await state.advancePastEdge(edge);
     const { version } = state.versions.current();
     this.#health.recordPassiveChecks(edge);
+    if (!isProvisional) watchMonitors(state);
+    const isBusy = this.#pollRate.recordPoll(Date.now());
+    const advice = this.#reports.recordPoll(edge, isBusy);
     const healthEpoch = state.healthStatuses.epoch();
     const shardMap = state.map();
     // An edge that does not append the lists itself, like that of an earlier release, finds them in the configuration.
@@ -33,6 +40,7 @@ export class EdgeSnapshots {
     const members = state.discovered.all();
     const sendsLists = (sendsConfig || edge.healthEpoch !== healthEpoch) && Object.keys(members).length > 0;
     const enabledAt = edge.healthEpoch !== healthEpoch && state.healthStatuses.enabledAt();
+    const ejections = edge.healthEpoch !== healthEpoch && this.#reports.ejections();
     return {
       version,
       healthEpoch,
@@ -41,10 +49,12 @@ export class EdgeSnapshots {
       ...(sendsConfig && { routedSince: state.config.routedSince() }),
       health: edge.healthEpoch === healthEpoch ? null : state.healthStatuses.all(),
       ...(enabledAt && { enabledAt }),
+      ...(ejections && { ejections }),
+      ...(advice && { advice }),
       ...(sendsLists && { members }),
       shardMap: edge.mapEpoch === shardMap.epoch ? null : shardMap,
       deployment: state.deployment,
-      ...(this.#pollRate.recordPoll(Date.now()) && { isBusy: true }),
+      ...(isBusy && { isBusy }),
       ...(isProvisional && { isProvisional }),
     };
   }
@@ -52,6 +62,7 @@ export class EdgeSnapshots {
   async newest(): Promise<LatestVersions> {
     const state = this.#state;
     await state.witnesses.ready();
+    watchMonitors(state);
     return {
       mapEpoch: state.map().epoch,
       configVersion: state.versions.current().version,

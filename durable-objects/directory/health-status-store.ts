@@ -59,6 +59,11 @@ export class HealthStatusStore {
     return Object.fromEntries([...byPool].map(([pool, statuses]) => [pool, Object.fromEntries(statuses)]));
   }
 
+  hasUnhealthy(pool: string): boolean {
+    const query = "SELECT 1 FROM verdicts WHERE pool = ? AND state = 'unhealthy' LIMIT 1";
+    return this.#sql.exec(query, pool).toArray().length > 0;
+  }
+
   enabledAt(): EnabledAt | undefined {
     return this.#meta.read('enabledAt') as EnabledAt | undefined;
   }

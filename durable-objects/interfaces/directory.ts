@@ -16,6 +16,11 @@ import type { DiscoveredByPool } from '../../core/discovery/discovered-backends.
 import type { Findings } from '../../core/discovery/lookup-state.ts';
 import type { HealthState } from '../../core/load-balancing/health/health.ts';
 import type { BackendSuccess } from '../../core/load-balancing/health/success-log.ts';
+import type {
+  BackendAdvice,
+  BackendReport,
+  SharedEjections,
+} from '../../core/load-balancing/shared/protocol.ts';
 import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import type { JobProgress } from '../../core/resharding/job/calls.ts';
 import type { JobRequest, JobView } from '../../core/resharding/job/job.ts';
@@ -48,6 +53,10 @@ export interface SnapshotRequest extends RunningNumbers {
    * configuration `version`. Absent if there are none.
    */
   readonly proofs?: readonly BackendSuccess[];
+  /** What the edge has seen of backends, by the configuration `version`. */
+  readonly report?: BackendReport;
+  /** Where the edge's visitors are, if Cloudflare tells it. */
+  readonly continent?: string;
   /** A visitor is waiting, and the edge understands `isProvisional` in the reply. */
   readonly acceptsProvisional?: true;
   /** The edge has its configuration from a Directory of release 0.2.0, and needs it again with `routedSince`. */
@@ -71,6 +80,9 @@ export interface SnapshotReply {
   readonly health: HealthStatuses | null;
   /** Sent with `health`, if any backend has been enabled. */
   readonly enabledAt?: EnabledAt | undefined;
+  /** Sent with `health`, if there are any. */
+  readonly ejections?: SharedEjections | undefined;
+  readonly advice?: BackendAdvice;
   /** Sent with `config` or `health`, if any pool has discovered backends. They are already in `config`. */
   readonly members?: DiscoveredByPool | undefined;
   readonly shardMap: ShardMap | null;

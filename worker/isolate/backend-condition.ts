@@ -1,5 +1,5 @@
 // Tells backend selection what keeps requests from a backend: its status from active health checks, an ejection by this
-// isolate's outlier detection, the concurrency limit and the circuit breaker.
+// isolate's outlier detection or by that across isolates, the concurrency limit and the circuit breaker.
 import { holdOf, initialHealthOf } from '../../core/discovery/discovered-backends.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
 import type { LimitSkipReason } from '../../core/load-balancing/selection/skip-reasons.ts';
@@ -8,11 +8,33 @@ import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
-/**
- * Returns epoch ms, or null if the backend is not ejected. As a side effect, a newer health status of "healthy" ends
- * the ejection, and so does a later `enable`.
- */
+/** Returns epoch ms, or null if the backend is not ejected. */
 export function ejectedUntil(
+  snapshot: EdgeSnapshot,
+  pool: RuntimePool,
+  backend: string,
+  nowMs: number,
+): number | null {
+  const own = ownEjectedUntil(snapshot, pool, backend, nowMs);
+  const shared = sharedEjectionEnd(snapshot, pool, backend);
+  if (shared <= (own ?? nowMs)) return own;
+  // A shared ejection never empties a pool, also if the others fail after it, or only for this isolate.
+  const isLeft = (other: RuntimeBackend) =>
+    sharedEjectionEnd(snapshot, pool, other.id) <= nowMs && isInUse(snapshot, pool, other, nowMs);
+  return pool.backends.some(isLeft) ? shared : own;
+}
+
+/** Epoch ms, perhaps in the past; −Infinity if there has been none. */
+export function sharedEjectionEnd(
+  { ejections }: EdgeSnapshot,
+  { name }: RuntimePool,
+  backend: string,
+): number {
+  return ejections?.[`${name}/${backend}`]?.until ?? Number.NEGATIVE_INFINITY;
+}
+
+/** As a side effect, a newer health status of "healthy" ends the ejection, and so does a later `enable`. */
+function ownEjectedUntil(
   snapshot: EdgeSnapshot,
   { name, state: { outliers } }: RuntimePool,
   backend: string,

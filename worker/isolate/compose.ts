@@ -23,6 +23,7 @@ import {
 } from '../../core/directory/missing-bindings.ts';
 import { witnessObject } from '../../core/directory/witnesses.ts';
 import { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
+import { ReportOutbox } from '../../core/load-balancing/shared/report-outbox.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
 import { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import { seededRandom } from '../../core/random.ts';
@@ -50,6 +51,7 @@ import { ExplainTokens } from './explain-tokens.ts';
 import { type FallbackSources, loadFallback, reportFallback } from './fallback-snapshot.ts';
 import { Passwords } from './passwords.ts';
 import { PlatformCache } from './platform-cache.ts';
+import { pollExtras } from './poll-extras.ts';
 import { PoolRegistry } from './pool-registry.ts';
 import { PopularBodies } from './popular-bodies.ts';
 import { RateLimits } from './rate-limits.ts';
@@ -136,6 +138,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   const directory = () => single<DirectoryRpc>(bound('DIRECTORY'), 'directory');
   const telemetryObject = () => single<TelemetryRpc>(bound('TELEMETRY'), 'telemetry');
   const proofs = new SuccessLog();
+  const reports = new ReportOutbox();
   const lines = new BatchedLines({
     async send(body, dropped) {
       const headers = { 'Roundel-Dropped': dropped };
@@ -143,7 +146,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     },
     print: (text) => console.log(text),
   });
-  const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env });
+  const pools = new PoolRegistry({ random, now, region: env.ROUNDEL_REGION || null, env, reports });
   const telemetry = new TelemetryRecorder({
     telemetryObject,
     isolateId,
@@ -184,6 +187,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     directory,
     sleep,
     proofs,
+    extras: pollExtras(reports, seed),
     shared,
     fallback: {
       load: (request) => loadFallback(sources, request),
@@ -239,6 +243,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       return memory;
     },
     proofs,
+    reports,
     explainTokens: new ExplainTokens({ now, fetchKey }),
     endedSessions: new EndedSessions({ now, directory }),
     shards: createShardClients({

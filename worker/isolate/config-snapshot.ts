@@ -28,6 +28,7 @@ import type { Background } from '../../runtime/waiting.ts';
 import type { NewestAsOf } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';
 import { FALLBACK_MS_MAX, type Fallback } from './fallback-snapshot.ts';
+import type { PollExtras } from './poll-extras.ts';
 import { type CacheUser, SEALED_READ_MS } from './sealed-cache.ts';
 import type { SharedSnapshots } from './shared-snapshots.ts';
 
@@ -79,6 +80,7 @@ export interface SnapshotSourceDependencies {
   sleep(ms: number): Promise<void>;
   /** Passive health checks to send with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
+  readonly extras?: PollExtras;
   readonly shared?: SharedSnapshots;
   readonly fallback?: {
     load(request: CacheUser): Promise<Fallback | null>;
@@ -405,11 +407,13 @@ export class SnapshotSource {
       const reply = await directory().snapshot({
         ...numbersOf(known),
         ...(proofs ? { proofs } : {}),
+        ...this.#deps.extras?.take(known?.version ?? -1, caller.request, sentAt),
         ...(known && known.routedSince === undefined && { lacksRoutedSince: true }),
         ...(known?.members && { appendsMembers: true }),
         // A fallback snapshot may be newer than storage that was rolled back, and the Directory could not detect that.
         ...(caller.request !== null && !this.#isFallback && { acceptsProvisional: true }),
       });
+      this.#deps.extras?.receive(reply, now());
       this.#backoff.recordSuccess();
       this.#roundTrip.record(now() - sentAt);
       this.#install(merge(this.#isFallback ? null : this.#snapshot, reply));

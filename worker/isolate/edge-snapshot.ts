@@ -6,6 +6,7 @@ import type { Config } from '../../core/config/schema/schema.ts';
 import { jsonEquals } from '../../core/config/values/json.ts';
 import type { RunningNumbers } from '../../core/directory/witnesses.ts';
 import { type DiscoveredByPool, withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
+import type { SharedEjections } from '../../core/load-balancing/shared/protocol.ts';
 import type {
   EnabledAt,
   HealthStatuses,
@@ -23,6 +24,7 @@ export interface EdgeSnapshot {
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses;
   readonly enabledAt?: EnabledAt | undefined;
+  readonly ejections?: SharedEjections | undefined;
   /** The discovered backends, which are also in `config`. Absent if there have been none. */
   readonly members?: DiscoveredByPool;
   readonly shardMap: ShardMap;
@@ -72,6 +74,7 @@ export function merge(known: EdgeSnapshot | null, update: SnapshotUpdate): EdgeS
     routedSince: isNewerConfig ? update.routedSince : known?.routedSince,
     health,
     enabledAt: isNewerHealth ? update.enabledAt : known?.enabledAt,
+    ejections: isNewerHealth ? update.ejections : known?.ejections,
     shardMap:
       known && update.shardMap && update.shardMap.epoch < known.shardMap.epoch ? known.shardMap : shardMap,
     deployment: update.deployment ?? known?.deployment,
@@ -96,7 +99,7 @@ function mergeLists(
 export function withLatestHealth(own: EdgeSnapshot, latest: EdgeSnapshot | null): EdgeSnapshot {
   return latest === null || latest.health === own.health
     ? own
-    : { ...own, health: latest.health, enabledAt: latest.enabledAt };
+    : { ...own, health: latest.health, enabledAt: latest.enabledAt, ejections: latest.ejections };
 }
 
 /** By the latest configuration, and then by a request's own. Many requests wait at once, and comparing is O(routes). */

@@ -12,6 +12,7 @@ import type { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
+import type { ReportOutbox } from '../../core/load-balancing/shared/report-outbox.ts';
 import type { MemoryBudget } from '../../core/memory-budget.ts';
 import type { PendingInvalidations } from '../../core/purging/pending-invalidations.ts';
 import type { Random } from '../../core/random.ts';
@@ -90,6 +91,7 @@ export interface Edge {
   /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: SuccessLog;
+  readonly reports: ReportOutbox;
   readonly explainTokens: ExplainTokens;
   readonly endedSessions: EndedSessions;
   readonly shards: ShardClients;

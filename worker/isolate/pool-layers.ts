@@ -16,7 +16,7 @@ import type {
 } from '../../core/load-balancing/strategies/balancer.ts';
 import { spreadHotKeys } from '../../core/load-balancing/strategies/hot-keys.ts';
 import type { Random } from '../../core/random.ts';
-import { ejectedUntil, healthStatusesOf, healthStatusOf } from './backend-condition.ts';
+import { ejectedUntil, healthStatusesOf, healthStatusOf, sharedEjectionEnd } from './backend-condition.ts';
 import { type ClientLocation, clientRegion } from './client-region.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { PoolLayers, RuntimePool } from './runtime-pool.ts';
@@ -76,6 +76,7 @@ export function selectionLayers(
 
 interface TierMemory {
   readonly statuses: object | null;
+  readonly ejections: object | undefined;
   readonly revision: number;
   readonly states: KnownTierStates;
 }
@@ -86,10 +87,12 @@ const tierMemories = new WeakMap<RuntimePool, TierMemory>();
 /** The same object until a health status of the pool, an ejection or a suspicion changes. */
 function knownTierStates(snapshot: EdgeSnapshot, pool: RuntimePool, nowMs: number): KnownTierStates {
   const statuses = healthStatusesOf(snapshot, pool.name);
-  const revision = pool.state.outliers.revisionAt(nowMs) + pool.state.reachability.revisionAt(nowMs);
+  const { ejections } = snapshot;
+  const ended = ejections ? Object.values(ejections).filter(({ until }) => until <= nowMs).length : 0;
+  const revision = ended + pool.state.outliers.revisionAt(nowMs) + pool.state.reachability.revisionAt(nowMs);
   let memory = tierMemories.get(pool);
-  if (memory?.statuses !== statuses || memory.revision !== revision) {
-    memory = { statuses, revision, states: new WeakMap() };
+  if (memory?.statuses !== statuses || memory.ejections !== ejections || memory.revision !== revision) {
+    memory = { statuses, ejections, revision, states: new WeakMap() };
     tierMemories.set(pool, memory);
   }
   return memory.states;
@@ -110,6 +113,7 @@ function warmthOf(snapshot: EdgeSnapshot, pool: RuntimePool, nowMs: number): (in
     const id = backends[index]?.id ?? '';
     // A newer health status may have ended the ejection; this call applies it.
     ejectedUntil(snapshot, pool, id, nowMs);
-    return slowStart.warmth(id, outliers.ejectionEndedAt(id, nowMs), nowMs);
+    const [own, shared] = [outliers.ejectionEndedAt(id, nowMs), sharedEjectionEnd(snapshot, pool, id)];
+    return slowStart.warmth(id, shared <= nowMs ? Math.max(own, shared) : own, nowMs);
   };
 }

@@ -6,6 +6,7 @@ import { CircuitBreaker } from '../../core/load-balancing/attempts/circuit-break
 import { Downtime } from '../../core/load-balancing/attempts/downtime.ts';
 import { keepTablesOfTiers } from '../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyAfterRefusal } from '../../core/load-balancing/selection/refusal-strategy.ts';
+import type { ReportOutbox } from '../../core/load-balancing/shared/report-outbox.ts';
 import { createBalancer } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { bindingOf } from '../../core/origins/binding.ts';
 import { newTransportLimits } from '../../core/origins/transport.ts';
@@ -23,6 +24,8 @@ export interface PoolDependencies {
   readonly region: string | null;
   /** The Worker's bindings. Default: none. */
   readonly env?: object;
+  /** Knows which backends other isolates find slow. */
+  readonly reports?: Pick<ReportOutbox, 'slownessOf'>;
 }
 
 /** What may differ between environments that share the state of their pools. */
@@ -92,7 +95,7 @@ export class PoolRegistry {
   }
 
   #build(name: string, config: Pool): RuntimePool {
-    const { env = {}, random, now } = this.#deps;
+    const { env = {}, random, now, reports } = this.#deps;
     const poolState = this.#poolStates.get(name) ?? newPoolState(config, random);
     this.#poolStates.set(name, poolState);
     const same = redefinePoolState(poolState, config, now());
@@ -129,6 +132,7 @@ export class PoolRegistry {
         },
         latencyMs: (backend) => backends[backend]?.state.meter.latencyMs(nowMs) ?? null,
         failureLoad: (backend) => backends[backend]?.state.meter.failureLoad(nowMs) ?? 0,
+        slowness: (backend) => reports?.slownessOf(name, backends[backend]?.id ?? '', nowMs) ?? 1,
       }),
       state: poolState,
     };

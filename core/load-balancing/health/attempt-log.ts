@@ -103,7 +103,7 @@ export class AttemptLog {
   }
 }
 
-function keysOf({ method, target, client, pin }: Requested): AttemptKeys {
+export function keysOf({ method, target, client, pin }: Requested): AttemptKeys {
   const path = endpointOf(target.path);
   const names = target.canonicalUrl.replace(/^[^?]*|=[^&]*/g, '');
   return {

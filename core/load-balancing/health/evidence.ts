@@ -36,6 +36,25 @@ export interface Tally {
   failures: number;
 }
 
+export const NO_COUNTS: Readonly<Tally> = {
+  gatewayErrors: 0,
+  localErrors: 0,
+  errors: 0,
+  requests: 0,
+  failures: 0,
+};
+
+export function countOutcome(tally: Tally, outcome: Exclude<AttemptOutcome, 'edge-error'>): void {
+  tally.requests++;
+  if (outcome === 'local-error') tally.localErrors++;
+  else {
+    tally.localErrors = 0;
+    tally.gatewayErrors = outcome === 'gateway-error' ? tally.gatewayErrors + 1 : 0;
+  }
+  if (outcome !== 'success') tally.failures++;
+  tally.errors = outcome === 'success' ? 0 : tally.errors + 1;
+}
+
 /** Why the backend is judged. */
 export type Occasion =
   | { readonly type: Exclude<AttemptOutcome, 'success' | 'edge-error'> }

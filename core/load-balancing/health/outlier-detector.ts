@@ -5,7 +5,14 @@ import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
 import { ExpiringSet } from '../expiring-set.ts';
 import { keepOnly } from '../keep-only.ts';
 import { AttemptLog, type Requested } from './attempt-log.ts';
-import type { Evidence, Occasion, OutlierParameters, Tally } from './evidence.ts';
+import {
+  countOutcome,
+  type Evidence,
+  NO_COUNTS,
+  type Occasion,
+  type OutlierParameters,
+  type Tally,
+} from './evidence.ts';
 import { judgeBackend, type OutlierCause, type Verdict } from './judge-backend.ts';
 
 export interface Detection extends Verdict {
@@ -48,7 +55,6 @@ interface BackendStats extends Tally {
 
 const JITTER_RATIO = 0.1;
 const TRIALS = 3;
-const NO_COUNTS = { gatewayErrors: 0, localErrors: 0, errors: 0, requests: 0, failures: 0 };
 const NONE: readonly Detection[] = [];
 
 export class OutlierDetector {
@@ -273,18 +279,8 @@ export class OutlierDetector {
 }
 
 function count(stats: BackendStats, outcome: Exclude<AttemptOutcome, 'edge-error'>): void {
-  stats.requests++;
-  if (outcome === 'local-error') stats.localErrors++;
-  else {
-    stats.localErrors = 0;
-    stats.gatewayErrors = outcome === 'gateway-error' ? stats.gatewayErrors + 1 : 0;
-  }
-  if (outcome !== 'success') {
-    stats.failures++;
-    stats.errors++;
-    return;
-  }
-  stats.errors = 0;
+  countOutcome(stats, outcome);
+  if (outcome !== 'success') return;
   stats.hasSucceeded = true;
   if (!stats.ejection?.trials || --stats.ejection.trials === 0) stats.relapses = 0;
 }

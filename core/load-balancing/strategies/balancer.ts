@@ -18,6 +18,8 @@ export interface PoolView {
   latencyMs?(backend: number): number | null;
   /** Recent failures, expressed as a number of requests in flight. Default 0. */
   failureLoad?(backend: number): number;
+  /** Its latency in all isolates, as a multiple of that of the pool's fast backends. Default 1. */
+  slowness?(backend: number): number;
 }
 
 export interface BalancerParameters {

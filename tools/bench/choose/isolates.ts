@@ -1,7 +1,14 @@
 // Simulated isolates. Each has the product's own state of the pool, and selects backends with the Worker's own code.
 import type { Pool } from '../../../core/config/schema/schema.ts';
+import { ageLimitsOf } from '../../../core/directory/snapshot-age.ts';
 import { type Selection, selectBackend } from '../../../core/load-balancing/selection/select-backend.ts';
 import type { Pinned } from '../../../core/load-balancing/selection/skip-reasons.ts';
+import { ReportOutbox } from '../../../core/load-balancing/shared/report-outbox.ts';
+import {
+  addLatencies,
+  latenciesFor,
+  type SharedLatencies,
+} from '../../../core/load-balancing/shared/shared-latencies.ts';
 import type { Random } from '../../../core/random.ts';
 import { type SelectionContext, selectionInput } from '../../../worker/data-plane/pools/choose-backend.ts';
 import type { EdgeSnapshot } from '../../../worker/isolate/edge-snapshot.ts';
@@ -14,12 +21,16 @@ export interface SelectionRequest {
 }
 
 const NAME = 'pool';
+const POLL_EVERY_MS = ageLimitsOf().quietMs;
 
 export class Isolates {
   readonly #snapshot: EdgeSnapshot;
   readonly #random: Random;
   readonly #pools: RuntimePool[] = [];
   readonly #tables: Map<string, unknown>;
+  /** Only with `peak-ewma`: each isolate's link to the Directory, and what that knows. */
+  readonly #links = new Map<RuntimePool, { readonly reports: ReportOutbox; polledAt: number }>();
+  #latencies: SharedLatencies = new Map();
 
   /**
    * @param unhealthy the id of a backend that has failed its health checks
@@ -42,7 +53,17 @@ export class Isolates {
   /** An isolate starts with its first request. */
   poolOf(isolate: number, nowMs: number): RuntimePool {
     this.#pools[isolate] ??= this.#start(nowMs);
+    this.#poll(this.#pools[isolate], POLL_EVERY_MS, nowMs);
     return this.#pools[isolate];
+  }
+
+  shareLatency(pool: RuntimePool, backend: string, ms: number, nowMs: number): void {
+    const reports = this.#links.get(pool)?.reports;
+    if (
+      reports?.addLatency({ version: 0, pool: NAME, backend }, ms, nowMs) &&
+      reports.scheduleExtraPoll(nowMs) === 0
+    )
+      this.#poll(pool, 0, nowMs);
   }
 
   select(
@@ -58,9 +79,27 @@ export class Isolates {
     );
   }
 
+  #poll(pool: RuntimePool, everyMs: number, nowMs: number): void {
+    const link = this.#links.get(pool);
+    if (link === undefined || nowMs - link.polledAt < everyMs) return;
+    link.polledAt = nowMs;
+    const samples = link.reports.take(0, 0, nowMs)?.latencies ?? [];
+    this.#latencies = addLatencies(
+      this.#latencies,
+      pool.backends.map(({ id }) => id),
+      samples,
+      undefined,
+      nowMs,
+    );
+    const known = latenciesFor(this.#latencies, undefined, nowMs);
+    link.reports.follow(known ? { latencies: new Map([[NAME, known]]) } : {}, nowMs);
+  }
+
   #start(nowMs: number): RuntimePool {
-    const registry = new PoolRegistry({ random: this.#random, now: () => nowMs, region: null });
+    const reports = new ReportOutbox();
+    const registry = new PoolRegistry({ random: this.#random, now: () => nowMs, region: null, reports });
     const pool = registry.get(this.#snapshot, NAME) as RuntimePool;
+    if (pool.config.strategy.type === 'peak-ewma') this.#links.set(pool, { reports, polledAt: -Infinity });
     if (!pool.balancer.usesKey) return pool;
     for (const [key, table] of this.#tables) pool.tables.set(key, table);
     if (this.#pools.length > 0) return pool;

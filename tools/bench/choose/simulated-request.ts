@@ -170,7 +170,7 @@ export class SimulatedRequest {
   }
 
   #record({ backend: { id, state }, sentAt, era, release }: Attempt, ending: Ending | 'lost'): void {
-    const { time, isUsable } = this.#world;
+    const { time, isUsable, isolates } = this.#world;
     const { nowMs } = time;
     const { outliers, reachability, hedgeDelay } = this.#pool.state;
     const elapsedMs = nowMs - sentAt;
@@ -189,6 +189,7 @@ export class SimulatedRequest {
     if (ending === 'lost') state.meter.recordLostRace(elapsedMs, nowMs);
     if (isNeutral) return;
     state.meter.record(elapsedMs, !isAnswered, nowMs);
+    if (isAnswered) isolates.shareLatency(this.#pool, id, elapsedMs, nowMs);
     outliers.record(id, OUTCOMES[ending], nowMs, isUsable);
     if (ending === 'dead') reachability.recordUnreachable(id, nowMs, isUsable);
   }

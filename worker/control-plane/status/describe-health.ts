@@ -5,6 +5,7 @@
 import type { Health } from '../../../core/api/status.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { holdOf, initialHealthOf, isDiscovered } from '../../../core/discovery/discovered-backends.ts';
+import type { SharedEjection } from '../../../core/load-balancing/shared/protocol.ts';
 import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';
 import type { HealthStatus } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
@@ -26,6 +27,7 @@ export function poolHealth(
   probes: readonly (readonly [vantage: string, probes: Probes])[],
   ejectedUntil: (backend: string) => number | null = () => null,
   passiveOf: (backend: string) => PassiveHealth | undefined = () => undefined,
+  sharedEjectionOf: (backend: string) => SharedEjection | undefined = () => undefined,
 ): PoolHealth {
   return {
     backends: Object.fromEntries(
@@ -37,6 +39,7 @@ export function poolHealth(
           ? healthFromProbes(initialHealthOf(backend, pool.health), healthStatus)
           : healthFromRequests(passiveOf(backend.id));
         const hold = holdOf(backend);
+        const sharedEjection = sharedEjectionOf(backend.id);
         return [
           backend.id,
           {
@@ -44,7 +47,8 @@ export function poolHealth(
             sinceTime: health.since === null ? null : asTime(health.since),
             administrative: backend.state,
             vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
-            ejectedUntil: ejectedUntil(backend.id),
+            ejectedUntil: ejectedUntil(backend.id) ?? sharedEjection?.until ?? null,
+            ...(sharedEjection && { sharedEjection }),
             ...(isDiscovered(backend) && {
               discovered: { url: backend.url, weight: backend.weight, priority: backend.priority },
             }),

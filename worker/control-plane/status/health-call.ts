@@ -7,7 +7,7 @@ import { vantagesOf } from '../../../core/config/schema/health-checks.ts';
 import type { Config, Pool } from '../../../core/config/schema/schema.ts';
 import { monitorVantagesOf } from '../../../core/discovery/discovered-backends.ts';
 import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
-import type { EnabledAt } from '../../../durable-objects/interfaces/directory.ts';
+import type { SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
 import { callDirectory, callObject } from '../../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../../api/operation.ts';
 import type { Problem } from '../../api/problem.ts';
@@ -53,8 +53,12 @@ export async function healthOf(call: Call): Promise<Health & { readonly config: 
         pool,
         healthStatuses,
         probes,
-        ejectionsOf(call, name, reply.enabledAt),
+        ejectionsOf(call, name, reply),
         passiveOf,
+        (backend) => {
+          const ejection = reply.ejections?.[`${name}/${backend}`];
+          return ejection && ejection.until > call.edge.now() ? ejection : undefined;
+        },
       );
       return [name, { ...described, ...(await pendingLookups) }] as const;
     }),
@@ -87,13 +91,13 @@ async function passiveHealthOf(
 function ejectionsOf(
   { edge }: Call,
   name: string,
-  enabledAt: EnabledAt | undefined,
+  { enabledAt, ejections }: SnapshotReply,
 ): (backend: string) => number | null {
   const snapshot = edge.snapshots.peek();
   const pool = snapshot && edge.pools.get(snapshot, name);
   if (!pool) return () => null;
   // An idle isolate has an old snapshot.
-  return (backend) => ejectedUntil({ ...snapshot, enabledAt }, pool, backend, edge.now());
+  return (backend) => ejectedUntil({ ...snapshot, enabledAt, ejections }, pool, backend, edge.now());
 }
 
 /** Never rejects. */

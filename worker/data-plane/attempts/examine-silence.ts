@@ -1,6 +1,7 @@
 // Finds out whether a backend that keeps requests waiting is frozen: by comparison with its peers, and by its health check
 // or, without one, by a test request.
 import { ejectsForSilence } from '../../../core/load-balancing/health/judge-backend.ts';
+import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { isInUse, isSilent } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -18,6 +19,10 @@ const TEST_EVERY_MS = 8_000;
 /** Many requests may be waiting for the backend. */
 const JUDGE_EVERY_MS = 200;
 
+/** After how long without a response a backend of the pool may be frozen. */
+export const silenceMsOf = ({ config }: RuntimePool): number =>
+  config.affinity.type === 'none' ? SILENCE_MS : STICKY_SILENCE_MS;
+
 /** `silentMs`: for how long the request has waited while the backend responded to no other. */
 export function examineSilence(
   ctx: RequestContext,
@@ -31,6 +36,8 @@ export function examineSilence(
   if (affinity.type !== 'none' && silentMs < STICKY_SILENCE_MS) return;
   if (silentMs >= SILENCE_MS && events.recordOccurrence('silence', nowMs, JUDGE_EVERY_MS) > 0)
     recordSilence(ctx, pool, backend, { type: 'silence', since });
+  // To an isolate with few requests, every slow page looks like silence, and each would cost a probe.
+  if (isOnCloudflare(ctx.request) && (silentMs < SILENCE_MS || !ctx.edge.reports.mayCall(nowMs))) return;
   // If all backends are silent, they may just be busy, and one timeout must not decide.
   const peer = pool.backends.find(
     (other) => isInUse(ctx.snapshot, pool, other, nowMs) && !isSilent(other, nowMs),

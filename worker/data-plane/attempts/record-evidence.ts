@@ -11,6 +11,7 @@ import { healthStatusOf } from '../../isolate/backend-condition.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { retestAll, retestIfEmpty } from './retest.ts';
+import { shareAttempt } from './share-evidence.ts';
 import { reportSuspect, reportSymptom } from './suspect.ts';
 import { keepSample, testRequestFor } from './test-request.ts';
 
@@ -88,6 +89,7 @@ export function feedOutlierDetector(
 ): void {
   if (outcome !== 'success' && outcome !== 'edge-error') keepSample(ctx, pool, backend);
   const requested = () => requestedOf(ctx, pool);
+  if (outcome !== 'edge-error') shareAttempt(ctx, pool, backend, wasSlow ? 'late' : outcome, requested);
   const isUsable = usableIn(ctx, pool);
   for (const detection of pool.state.outliers.record(
     backend.id,

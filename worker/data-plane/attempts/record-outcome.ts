@@ -14,6 +14,7 @@ import type { OriginResponse } from '../origin/origin-message.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { feedOutlierDetector, trackStatus, usableIn } from './record-evidence.ts';
 import { recordPassiveCheck } from './record-passive-check.ts';
+import { shareLatency } from './share-evidence.ts';
 import { reportSuspect } from './suspect.ts';
 
 /** How an attempt's wait for the response headers ended. */
@@ -75,6 +76,7 @@ export function recordHeadOutcome(
     const isFailure = outcome !== 'success' && outcome !== 'edge-error';
     backend.state.meter.record(nowMs - sentAt, isFailure, nowMs);
   }
+  if (outcome === 'success') shareLatency(ctx, pool, backend.id, nowMs - sentAt);
   recordPassiveCheck(
     ctx,
     pool,

@@ -8,12 +8,16 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { probeIsUnresponsive } from './connect-probe.ts';
-import { examineSilence } from './examine-silence.ts';
+import { examineSilence, silenceMsOf } from './examine-silence.ts';
 import { recordStall, requestedOf } from './record-evidence.ts';
+import { pollSoon, shareAttempt } from './share-evidence.ts';
 
 export const WATCH_INTERVAL_MS = SLOW_MS / 2;
 /** How long a request stays with a backend that it may be blocking itself, since it would block the next one too. */
 const BLOCKING_MS = 8_000;
+
+/** How often a waiting request asks whether the reports of other isolates have had its backend ejected. */
+const ASK_EVERY_MS = 6_000;
 
 /** How long an attempt waits before it is watched. Most responses have arrived by then. */
 export function watchDelayMs(limitMs: number): number {
@@ -51,6 +55,8 @@ export class SlowAttempt {
   readonly #isFirst: boolean;
   #failure: AttemptFailure | null = null;
   #hasEnded = false;
+  /** When the Directory last heard from this attempt; epoch ms. */
+  #sharedAt: number | null = null;
 
   constructor(
     ctx: RequestContext,
@@ -93,6 +99,7 @@ export class SlowAttempt {
     const status = healthStatusOf(snapshot, pool.name, backend.id);
     const isUnhealthy = status?.state === 'unhealthy';
     if (!isUnhealthy) examineSilence(ctx, pool, backend, silentMs);
+    if (silentMs >= silenceMsOf(pool)) this.#share(escapeRoute !== null, nowMs);
     if (escapeRoute === null) return;
     // On a quiet site, no other request would fetch the result of the scheduled probes.
     if (pool.config.health && pool.config.fallbackPool)
@@ -109,6 +116,14 @@ export class SlowAttempt {
   end(): AttemptFailure | null {
     this.#hasEnded = true;
     return this.#failure;
+  }
+
+  #share(mayEscape: boolean, nowMs: number): void {
+    const [ctx, pool, backend] = [this.#ctx, this.#pool, this.#backend];
+    if (this.#sharedAt === null) shareAttempt(ctx, pool, backend, 'stalled', () => requestedOf(ctx, pool));
+    else if (nowMs - this.#sharedAt < ASK_EVERY_MS) return;
+    else if (mayEscape && ctx.edge.reports.isWatched(pool.name, backend.id)) pollSoon(ctx);
+    this.#sharedAt = nowMs;
   }
 
   #fail(failure: AttemptFailure): void {

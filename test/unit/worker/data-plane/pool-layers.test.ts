@@ -63,8 +63,54 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
   const inputNow = () =>
     selectionInput({ snapshot, target, received: [], clientIp: '' }, poolNow(), [], clock.at);
   serve(pool);
-  return { clock, serve, choose, setHealth, shareOf, poolNow, inputNow, snapshotNow: () => snapshot };
+  const ejectEverywhere = (id: string, forMs: number): void => {
+    const evidence = { failures: 8, clients: 8, urls: 8, isolates: 8, dataCenters: 8 };
+    const ejection = { cause: 'success-rate' as const, at: clock.at, until: clock.at + forMs, evidence };
+    snapshot = { ...snapshot, ejections: { [`web/${id}`]: ejection } };
+  };
+  return {
+    clock,
+    serve,
+    ejectEverywhere,
+    choose,
+    setHealth,
+    shareOf,
+    poolNow,
+    inputNow,
+    snapshotNow: () => snapshot,
+  };
 }
+
+describe('a shared ejection', () => {
+  const pool = { backends: [backend('a'), backend('b', { priority: 1 })], health, panic: { threshold: 0 } };
+
+  it('moves requests to the next tier until it ends', () => {
+    const edge = edgeOf(pool);
+    expect(edge.choose()).toBe('a');
+    edge.ejectEverywhere('a', 30_000);
+    expect(edge.choose()).toBe('b');
+    edge.clock.at += 30_000;
+    expect(edge.choose()).toBe('a');
+  });
+
+  it.each(['unhealthy', 'ejected here'])('does not apply while the other backend is %s', (how) => {
+    const edge = edgeOf(pool);
+    edge.ejectEverywhere('a', 30_000);
+    expect(edge.choose()).toBe('b');
+    if (how === 'unhealthy') edge.setHealth('b', how);
+    else edge.poolNow().state.outliers.eject('b', edge.clock.at);
+    expect(edge.choose()).toBe('a');
+  });
+
+  it('is followed by a slow start', () => {
+    const edge = edgeOf({ backends: [backend('a'), backend('b')], slowStart: { windowMs: 60_000 } });
+    edge.ejectEverywhere('a', 30_000);
+    edge.clock.at += 31_000;
+    expect(edge.shareOf('a')).toBeLessThan(0.2);
+    edge.clock.at += 60_000;
+    expect(edge.shareOf('a')).toBeCloseTo(0.5, 1);
+  });
+});
 
 it.each([
   [{ url: 'http://new.example' }, false],

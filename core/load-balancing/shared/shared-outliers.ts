@@ -1,0 +1,207 @@
+// Outlier detection across isolates, for one pool. A reported failure makes its backend a suspect, whose attempts all
+// isolates then report, and from its second failure those of its peers too. They are judged like an isolate's own
+// (judge-backend.ts), until the suspect is ejected or has served enough requests.
+import { isSuccess } from '../health/attempt-log.ts';
+import { hasSoundPeers } from '../health/compare-peers.ts';
+import { countOutcome, type Evidence, NO_COUNTS, type OutlierParameters } from '../health/evidence.ts';
+import { judgeBackend } from '../health/judge-backend.ts';
+import { isGood, type ReportedAttempt, type SharedEjection } from './protocol.ts';
+import { isWidespread, type SharedAttempt, spreadOf } from './spread.ts';
+
+/** A backend in rotation. */
+export interface Member {
+  readonly address: string;
+  readonly isHealthy: boolean;
+  /** When it was last enabled or turned healthy; epoch ms. Earlier failures do not count. */
+  readonly renewedAt: number;
+}
+
+/** By backend id. */
+export type Members = ReadonlyMap<string, Member>;
+
+interface Suspect {
+  readonly backend: string;
+  readonly address: string;
+  /** Of its first and latest failure; epoch ms. */
+  readonly since: number;
+  failedAt: number;
+  /** The successes that would clear it. */
+  owed: number;
+  /** The latest, and how many there have been. */
+  ejection: SharedEjection | null;
+  ejections: number;
+}
+
+/** Plain data, because the Directory hibernates between the requests of a small site. */
+export interface Watch {
+  suspects: Suspect[];
+  /** In the order of their arrival. */
+  attempts: SharedAttempt[];
+}
+
+/** So a backend that fails less than a fifth of its requests is cleared. */
+const OWED_PER_FAILURE = 4;
+const OWED_MAX = 12;
+const SUSPECTS_MAX = 32;
+const SUSPECT_MS = 3_600_000;
+const ATTEMPTS_MAX = 256;
+const AGE_MS_MAX = 60_000;
+/** Failures besides those of any one source: for a first ejection, and for a backend that has served nothing since one. */
+const OTHER_FAILURES = { first: 3, again: 1 };
+/** Until then, refused connections may be a restart, which an ejection would outlast. */
+const RESTART_MS = 10_000;
+
+const isEjected = ({ ejection }: Suspect, nowMs: number): boolean => nowMs < (ejection?.until ?? 0);
+
+export class SharedOutliers {
+  readonly watch: Watch;
+
+  constructor(watch: Watch = { suspects: [], attempts: [] }) {
+    this.watch = watch;
+  }
+
+  /** The latest ejection of each suspect. It may be over. */
+  ejections(): [backend: string, ejection: SharedEjection][] {
+    return this.watch.suspects.flatMap(({ backend, ejection }) => (ejection ? [[backend, ejection]] : []));
+  }
+
+  /** The backends whose attempts are wanted. */
+  watched(nowMs: number): readonly string[] | 'all' {
+    const { suspects } = this.watch;
+    const isComparing = suspects.some((one) => one.owed > OWED_PER_FAILURE && !isEjected(one, nowMs));
+    return isComparing ? 'all' : suspects.map(({ backend }) => backend);
+  }
+
+  /** Clears the suspects that have left, changed or been renewed, and those that have not failed for long. */
+  keepOnly(members: Members, nowMs: number): void {
+    this.#clear((suspect) => {
+      const { backend, address, failedAt } = suspect;
+      const member = members.get(backend);
+      const isOld = Math.abs(nowMs - failedAt) >= SUSPECT_MS && !isEjected(suspect, nowMs);
+      return member?.address !== address || member.renewedAt > failedAt || isOld;
+    });
+  }
+
+  record(
+    reported: readonly ReportedAttempt[],
+    isolate: number,
+    members: Members,
+    parameters: OutlierParameters,
+    nowMs: number,
+  ): void {
+    const failed = new Set(reported.flatMap((attempt) => this.#add(attempt, isolate, members, nowMs) ?? []));
+    for (const suspect of failed) this.#judge(suspect, members, parameters, nowMs);
+  }
+
+  /** Returns the suspect if this is evidence against it. */
+  #add(
+    { backend, outcome, keys, ageMs }: ReportedAttempt,
+    isolate: number,
+    members: Members,
+    nowMs: number,
+  ): Suspect | null {
+    const { suspects } = this.watch;
+    const at = nowMs - ageMs;
+    const member = members.get(backend);
+    let suspect = suspects.find((one) => one.backend === backend);
+    const countsFrom = Math.max(member?.renewedAt ?? 0, suspect?.ejection?.until ?? 0, nowMs - AGE_MS_MAX);
+    if (!member?.isHealthy || at < countsFrom) return null;
+    if (suspect === undefined && !isGood(outcome) && suspects.length < SUSPECTS_MAX) {
+      const { address } = member;
+      suspect = { backend, address, since: at, failedAt: at, owed: 0, ejection: null, ejections: 0 };
+      suspects.push(suspect);
+    }
+    if (keys !== null && suspects.length > 0) {
+      const result =
+        outcome === 'success' ? 'served' : outcome === 'late' || outcome === 'stalled' ? outcome : 'failed';
+      this.#log({ backend, result, outcome, at, keys, isolate });
+    }
+    if (suspect === undefined) return null;
+    if (isGood(outcome)) {
+      this.#forget((one) => one.backend === backend && one.at < (suspect.ejection?.until ?? 0));
+      if (--suspect.owed === 0) this.#clear((one) => one === suspect);
+      return null;
+    }
+    suspect.failedAt = Math.max(suspect.failedAt, at);
+    suspect.owed = Math.min(OWED_MAX, suspect.owed + OWED_PER_FAILURE);
+    return keys === null ? null : suspect;
+  }
+
+  /** In a large pool, the peers' attempts must not displace those of the suspects. */
+  #log(attempt: SharedAttempt): void {
+    const { attempts, suspects } = this.watch;
+    if (attempts.push(attempt) <= ATTEMPTS_MAX) return;
+    const suspected = new Set(suspects.map(({ backend }) => backend));
+    const ofPeers = attempts.filter(({ backend }) => !suspected.has(backend));
+    attempts.splice(ofPeers.length > ATTEMPTS_MAX / 2 ? attempts.indexOf(ofPeers[0] as SharedAttempt) : 0, 1);
+  }
+
+  #judge(suspect: Suspect, members: Members, parameters: OutlierParameters, nowMs: number): void {
+    const { attempts, suspects } = this.watch;
+    const own = attempts.filter(({ backend }) => backend === suspect.backend);
+    const recent = own.filter(({ at }) => at >= (suspect.ejection?.until ?? 0));
+    if (!isWidespread(recent, OTHER_FAILURES[recent.length < own.length ? 'again' : 'first'])) return;
+    const ejected = suspects.filter((one) => isEjected(one, nowMs)).map(({ backend }) => backend);
+    const evidence = evidenceOf(suspect.backend, attempts, members, ejected, nowMs);
+    if (evidence.occasion.type === 'local-error' && nowMs - suspect.since < RESTART_MS) return;
+    const verdict = judgeBackend(evidence, parameters);
+    if (verdict === null || verdict.action === 'spare') return;
+    // A peer whose latest failure is not in the log would pass for idle.
+    const peers = new Set(evidence.peers);
+    for (const { backend, failedAt } of suspects)
+      if (!attempts.some((one) => one.backend === backend && isSuccess(one) && one.at >= failedAt))
+        peers.delete(backend);
+    // If nothing that is in use does better, the pool may be overloaded, and needs all its backends.
+    if (!hasSoundPeers({ ...evidence, peers }, recent[0]?.at ?? nowMs))
+      this.#clear((one) => isEjected(one, nowMs));
+    else if (verdict.action === 'eject') {
+      const until =
+        nowMs + Math.min(parameters.baseEjectionMs * ++suspect.ejections, parameters.maxEjectionMs);
+      suspect.ejection = { cause: verdict.cause, at: nowMs, until, evidence: spreadOf(own) };
+    }
+  }
+
+  #clear(isCleared: (suspect: Suspect) => boolean): void {
+    const cleared = new Set(this.watch.suspects.filter(isCleared).map(({ backend }) => backend));
+    const suspects = this.watch.suspects.filter(({ backend }) => !cleared.has(backend));
+    this.watch.suspects = suspects;
+    this.#forget(({ backend }) => suspects.length === 0 || cleared.has(backend));
+  }
+
+  #forget(isMeant: (attempt: SharedAttempt) => boolean): void {
+    this.watch.attempts = this.watch.attempts.filter((one) => !isMeant(one));
+  }
+}
+
+function evidenceOf(
+  backend: string,
+  attempts: readonly SharedAttempt[],
+  members: Members,
+  ejected: readonly string[],
+  nowMs: number,
+): Evidence {
+  const tally = { ...NO_COUNTS };
+  let [type, since]: [Evidence['occasion']['type'], number] = ['silence', 0];
+  for (const { outcome, at } of attempts.filter((one) => one.backend === backend)) {
+    if (outcome === 'success' || outcome === 'late') since = Math.max(since, at);
+    else type = outcome === 'stalled' ? 'silence' : outcome;
+    if (outcome !== 'stalled') countOutcome(tally, outcome === 'late' ? 'success' : outcome);
+  }
+  const successes = attempts.filter(isSuccess);
+  const served = (key: 'endpoint' | 'client' | 'pin') => successes.flatMap(({ keys }) => keys[key] ?? []);
+  const isPeer = (id: string) => id !== backend && members.get(id)?.isHealthy && !ejected.includes(id);
+  return {
+    backend,
+    occasion: type === 'silence' ? { type, since } : { type },
+    tally,
+    attempts,
+    served: { endpoint: served('endpoint'), client: served('client'), pin: served('pin') },
+    peers: new Set([...members.keys()].filter(isPeer)),
+    poolSize: members.size,
+    ejected: ejected.length,
+    // The strictest case: the last backend stays, and a few broken URLs prove nothing.
+    hasFallback: false,
+    probes: 'pass',
+    nowMs,
+  };
+}

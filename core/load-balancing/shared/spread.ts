@@ -1,0 +1,53 @@
+// A shared ejection affects everybody, so its evidence must hold without any one client, URL, isolate or data center.
+import { isSuccess, type LoggedAttempt } from '../health/attempt-log.ts';
+import type { ReportedOutcome, SharedEjection, SharedKeys } from './protocol.ts';
+
+export interface SharedAttempt extends LoggedAttempt {
+  readonly isolate: number;
+  readonly outcome: ReportedOutcome;
+  readonly keys: SharedKeys;
+}
+
+const SOURCES = {
+  clients: ({ keys }) => keys.client,
+  urls: ({ keys }) => keys.request,
+  isolates: ({ isolate }) => isolate,
+  dataCenters: ({ keys }) => keys.dataCenter,
+} satisfies Record<string, (attempt: SharedAttempt) => unknown>;
+
+/** Stray errors of others must not turn one source's failures into the backend's. */
+const FAILURE_RATIO_MIN = 0.2;
+
+/** True if `failuresMin` of one backend's `attempts` have failed, whichever source is left out. O(attempts²). */
+export function isWidespread(attempts: readonly SharedAttempt[], failuresMin: number): boolean {
+  const failures = attempts.filter((one) => !isSuccess(one));
+  const holdsWithoutAny = (sourceOf: (attempt: SharedAttempt) => unknown) =>
+    [...new Set(failures.map(sourceOf))].every((source) => {
+      const others = (among: typeof attempts) => among.filter((one) => sourceOf(one) !== source).length;
+      return others(failures) >= Math.max(failuresMin, FAILURE_RATIO_MIN * others(attempts));
+    });
+  // No network makes up a 500, and the visitors of a local site may all come through one data center.
+  const mayBeNetwork = attempts.some((one) =>
+    isSuccess(one)
+      ? !failures.some(({ keys }) => keys.dataCenter === one.keys.dataCenter)
+      : one.keys.dataCenter !== null && one.outcome !== 'server-error',
+  );
+  const { clients, urls, isolates, dataCenters } = SOURCES;
+  return (
+    failures.length > 0 &&
+    [clients, urls, isolates].every(holdsWithoutAny) &&
+    (!mayBeNetwork || holdsWithoutAny(dataCenters))
+  );
+}
+
+export function spreadOf(attempts: readonly SharedAttempt[]): SharedEjection['evidence'] {
+  const failures = attempts.filter((one) => !isSuccess(one));
+  const count = (source: keyof typeof SOURCES) => new Set(failures.map<unknown>(SOURCES[source])).size;
+  return {
+    failures: failures.length,
+    clients: count('clients'),
+    urls: count('urls'),
+    isolates: count('isolates'),
+    dataCenters: count('dataCenters'),
+  };
+}

@@ -1,0 +1,91 @@
+// What `peak-ewma` does in a new isolate, given the latencies that others have reported.
+import { expect, it } from 'vitest';
+import {
+  addLatencies,
+  latenciesFor,
+  type SharedLatencies,
+} from '../../../../../core/load-balancing/shared/shared-latencies.ts';
+import { createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
+import { seededRandom } from '../../../../../core/random.ts';
+
+const PICKS = 4_000;
+
+function reported(
+  ms: Record<string, number>,
+  nowMs = 0,
+  known: SharedLatencies = new Map(),
+  continent?: string,
+) {
+  const samples = Object.entries(ms).map(([backend, ms]) => ({
+    pool: 'web',
+    backend,
+    ms,
+    count: 1,
+    ageMs: 0,
+  }));
+  return addLatencies(known, ['a', 'b', 'c'], samples, continent, nowMs);
+}
+
+/** `own`: what the isolate has measured itself. */
+function shareOfA(ms: Record<string, number>, weightOfA = 1, own: number[] = []): number {
+  const ids = Object.keys(ms);
+  const backends = ids.map((id) => ({ id, weight: id === 'a' ? weightOfA : 1 }));
+  const balancer = createBalancer(
+    { type: 'peak-ewma', maxShare: 1.1, hashSeed: 0 },
+    backends,
+    seededRandom(1),
+  );
+  const slowness = latenciesFor(reported(ms), undefined, 0)?.slowness;
+  const pool = {
+    inFlight: () => 0,
+    latencyMs: (index: number) => own[index] ?? null,
+    slowness: (index: number) => slowness?.get(ids[index] ?? '') ?? 1,
+  };
+  return (
+    Array.from({ length: PICKS }, () => balancer.first?.('', pool)).filter((index) => index === 0).length /
+    PICKS
+  );
+}
+
+it.each([
+  [{ a: 1_000, b: 100, c: 100 }, 0.01, 0.03],
+  [{ a: 100_000, b: 100, c: 100 }, 0.01, 0.03],
+  [{ a: 100, b: 1_000, c: 1_000 }, 0.6, 0.67],
+  [{ a: 120, b: 100 }, 0.47, 0.53],
+  [{ a: 150, b: 100 }, 0.3, 0.4],
+  [{ a: 200, b: 100 }, 0.15, 0.25],
+])('gives the first of %o a share from %d to %d', (ms, least, most) => {
+  expect(shareOfA(ms)).toBeGreaterThan(least);
+  expect(shareOfA(ms)).toBeLessThan(most);
+});
+
+it('keeps the weights of backends that are about equally fast', () => {
+  expect(shareOfA({ a: 110, b: 100 }, 3)).toBeCloseTo(0.75, 1);
+});
+
+it('prefers its own measurements, once it has them for both backends', () => {
+  expect(shareOfA({ a: 1_000, b: 100 }, 1, [10, 20])).toBe(1);
+  expect(shareOfA({ a: 1_000, b: 100 }, 1, [10])).toBeLessThan(0.05);
+});
+
+it('follows a recovery, asks for what is not measured, and forgets', () => {
+  const slow = reported({ a: 1_000, b: 100 });
+  expect(latenciesFor(slow, undefined, 1_000)).toEqual({
+    slowness: new Map([['a', expect.closeTo(10, 0)]]),
+    unmeasured: ['c'],
+  });
+  expect(latenciesFor(reported({ a: 100 }, 40_000, slow), undefined, 40_000)).toEqual({
+    slowness: new Map(),
+    unmeasured: ['b', 'c'],
+  });
+  expect(latenciesFor(slow, undefined, 300_000)).toBeNull();
+});
+
+it('tells a continent its own latencies, if it has measured every backend', () => {
+  let known = reported({ a: 20, b: 200 }, 0, new Map(), 'OC');
+  for (let i = 0; i < 9; i++) known = reported({ a: 200, b: 20 }, 0, known, 'NA');
+  known = reported({ b: 300 }, 0, known, 'AF');
+  const slowFrom = (continent: string) =>
+    [...(latenciesFor(known, continent, 0)?.slowness.keys() ?? [])].join();
+  expect(['OC', 'NA', 'AF'].map(slowFrom)).toEqual(['b', 'a', 'a']);
+});
