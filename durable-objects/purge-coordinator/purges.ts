@@ -4,6 +4,7 @@
 // within a day joins the running one or gets its report, and is not executed twice.
 
 import type { NewEvent } from '../../core/events/event.ts';
+import { isAlarmLost } from '../../core/lost-alarm.ts';
 import type { Intent } from '../../core/purging/intent.ts';
 import { type NamedCommand, planPurge, type ShardPurge } from '../../core/purging/plan-purge.ts';
 import {
@@ -72,7 +73,7 @@ export class Purges {
     const digest = await sha256Hex(selectionText(selection));
     // Set the alarm first: one without work does no harm, but a stored purge without an alarm would wait for the next
     // caller.
-    if (!this.#tracker.knows(purgeId)) await this.#armAlarm();
+    if (!this.#tracker.knows(purgeId) || this.#tracker.hasOpen) await this.#armAlarm();
     // There is no `await` from here to the round, so that of two equal calls the second finds the first one's purge.
     const taken = this.#tracker.admit({ purgeId, by, digest }, selection, Date.now());
     if (taken === 'mismatch') return mismatch(purgeId);
@@ -135,7 +136,7 @@ export class Purges {
     const { storage } = this.#ctx;
     const atMs = Date.now() + ROUND_MS + RETRY_MS_MIN;
     const setFor = await storage.getAlarm();
-    if (setFor === null || setFor > atMs) await storage.setAlarm(atMs);
+    if (setFor === null || setFor > atMs || isAlarmLost(setFor, Date.now())) await storage.setAlarm(atMs);
   }
 
   /** Runs one round for a purge at a time; further calls join it. Never throws. */

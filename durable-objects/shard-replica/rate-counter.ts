@@ -1,5 +1,6 @@
 // The Durable Object role that counts requests for global rate limits, and grants permits to the edges. The runtime's
 // output gate holds a grant back until its count is durable, so no hibernation, eviction or crash can lose a count.
+import { isAlarmLost } from '../../core/lost-alarm.ts';
 import { routePrefix } from '../../core/site-rules/rate-key.ts';
 import { WriteAheadStore } from '../../core/site-rules/rate-window-store.ts';
 import { RateWindows } from '../../core/site-rules/rate-windows.ts';
@@ -28,7 +29,10 @@ export class RateCounter {
 
   async spend({ key, wanted, needed, rule }: SpendRequest): Promise<SpendReply> {
     const stored = await storedKey(key);
-    if (!this.#hasAlarm && (await this.#alarms?.getAlarm()) === null) await this.#setAlarm();
+    if (!this.#hasAlarm && this.#alarms !== null) {
+      const setFor = await this.#alarms.getAlarm();
+      if (setFor === null || isAlarmLost(setFor, Date.now())) await this.#setAlarm();
+    }
     this.#hasAlarm = true;
     const grant = this.#open().spend(stored, wanted, needed, rule, Date.now());
     return { ...grant, work: this.#work.take() };

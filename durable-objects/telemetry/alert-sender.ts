@@ -15,6 +15,7 @@ import { testAlerts } from '../../core/alerts/test-alerts.ts';
 import type { TestedReceiver } from '../../core/api/alerts.ts';
 import { isFuture } from '../../core/clock-steps.ts';
 import type { EventRecord, NewEvent, StoredEvent } from '../../core/events/event.ts';
+import { isAlarmLost } from '../../core/lost-alarm.ts';
 import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
 import { labelOf } from '../../core/secret-reference.ts';
 import type { SnapshotReply } from '../interfaces/directory.ts';
@@ -58,13 +59,14 @@ export class AlertSender {
     return this.#tracker.state.dropped ?? 0;
   }
 
-  /** Brings forward what a clock that was ahead has scheduled. Writes nothing otherwise. */
+  /** Brings forward what a clock that was ahead has scheduled, and replaces a lost alarm. Writes nothing otherwise. */
   async adjustToClock(nowMs: number): Promise<void> {
     if (!this.#tracker.adjustToClock(nowMs)) {
       const wakeAt = this.#tracker.wakeAt(nowMs);
       if (wakeAt === null) return;
       const alarmAt = await this.#parts.storage.getAlarm();
-      if (alarmAt === null || !isFuture(alarmAt, Math.max(wakeAt, nowMs + CONFIG_RETRY_MS))) return;
+      const latestAt = Math.max(wakeAt, nowMs + CONFIG_RETRY_MS);
+      if (alarmAt === null || !(isFuture(alarmAt, latestAt) || isAlarmLost(alarmAt, nowMs))) return;
     }
     this.#saveAndSchedule(nowMs + BATCH_DELAY_MS);
   }
@@ -166,7 +168,7 @@ export class AlertSender {
     const wakeAt = this.#tracker.wakeAt(notBefore);
     if (wakeAt === null) return;
     const at = Math.max(wakeAt, notBefore);
-    if (this.#wakesAt !== null && this.#wakesAt <= at) return;
+    if (this.#wakesAt !== null && this.#wakesAt <= at && !isAlarmLost(this.#wakesAt, Date.now())) return;
     this.#wakesAt = at;
     void storage.setAlarm(at);
   }
