@@ -387,7 +387,15 @@ describe('a paused client', () => {
     const stored = file(20 * MIB, { folder });
     await untilStored(stored.path);
     const hits = await Promise.all(Array.from({ length: 5 }, () => open(stored.path)));
-    const files = [file(64 * MIB, { folder }), file(64 * MIB, { folder, isChunked: true })];
+    // The cache's buffer and the kernel's, of up to 36 MiB for each hop, must not take a whole body. The origin would
+    // be done before the timeout, and reading would then revive the download.
+    const copies = Array(8).fill(pattern);
+    const files = [{ 'content-length': copies.length * pattern.length }, {}].map((length) =>
+      serve(
+        (_, response) => Readable.from(copies).pipe(response.writeHead(200, { ...FRESH, ...length })),
+        folder,
+      ),
+    );
     const stalled = await Promise.all(files.map(({ path }) => open(path)));
     // Too slow to get a write through loopback's buffers in 15 s.
     const slow = await open(file(64 * MIB, { folder }).path);

@@ -30,9 +30,10 @@ const ROUTES = ['proxied', 'cached', 'piped'] as const;
 /** The same without short timeouts, which on a busy machine would end every request before its own fault does. */
 const PATIENT_ROUTES = ['patient', 'patient-cached', 'patient-piped'] as const;
 
-async function startSite(alerts: readonly string[] = []): Promise<Product> {
+async function startSite(alerts: readonly string[] = [], worker: { entry?: string } = {}): Promise<Product> {
   const gone = await closedUrl();
   const product = await startProduct({
+    ...worker,
     mocks: 1,
     edges: 2,
     config: ([origin]) => {
@@ -106,7 +107,7 @@ async function failuresAfter(product: Product, requests: number) {
 
 describe('failures', () => {
   it.each([1, 2])('are counted as the clients saw them, with seed %i', async (seed) => {
-    const product = await startSite();
+    const product = await startSite([], { entry: 'test/support/prompt-clients-worker.ts' });
     const random = seededRandom(seed);
     product.origins[0]?.script(...BEHAVIOURS.map((behaviour, i) => ({ ...behaviour, on: `/*/${i}` })));
     const sent = BEHAVIOURS.flatMap(({ fault }, i) =>
