@@ -1,6 +1,5 @@
 // Turns a witness's copy of the Directory's record into a snapshot by which an edge can route requests.
 import { packConfig, unpackConfig } from '../../core/config/packed-config.ts';
-import type { Pool } from '../../core/config/schema/schema.ts';
 import type { RecordCopy } from '../../core/directory/witnesses.ts';
 import type { BoundUpdate } from '../../core/replication/state/client-requests.ts';
 import type { ShardMap } from '../interfaces/directory.ts';
@@ -17,20 +16,14 @@ export async function snapshotOfRecord({ position, text }: RecordCopy): Promise<
   const shards = readSettings({ read: (name) => meta[name] });
   const parsed = parseConfig(stored.config);
   if (!parsed.ok || !shardMap || !shards) return { position, shippedDigests, snapshot: null };
-  const pools = Object.entries(parsed.config.pools).map(([name, pool]) => [name, presumeHealthy(pool)]);
   const snapshot = {
     version: stored.version,
     boundSince: (meta.staleness as BoundUpdate | undefined)?.since ?? 0,
-    config: unpackConfig(packConfig({ ...parsed.config, pools: Object.fromEntries(pools), shards })),
+    config: unpackConfig(packConfig({ ...parsed.config, shards })),
     healthEpoch: 0,
     health: {},
     shardMap,
     deployment: meta.deployment as string,
   };
   return { position, shippedDigests, snapshot };
-}
-
-/** The record has no health statuses, so a backend would wait for its first one in vain. */
-function presumeHealthy(pool: Pool): Pool {
-  return pool.health ? { ...pool, health: { ...pool.health, initial: 'healthy' } } : pool;
 }

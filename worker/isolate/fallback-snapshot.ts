@@ -1,9 +1,12 @@
 // Finds a snapshot for a new isolate that cannot reach the Directory: from the Directory's two witnesses, and from the
 // copy in the data center's cache. The file that ships with the Worker is no source, since it lacks every change that
 // was made through the API, such as a password.
+
+import { vantagesOf } from '../../core/config/schema/health-checks.ts';
 import { newestWitness, WITNESS_NAMES } from '../../core/directory/witnesses.ts';
 import { monitorVantagesOf, withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
 import type { NewEvent } from '../../core/events/event.ts';
+import { majorityHealthStatus } from '../../core/load-balancing/health/vantage-majority.ts';
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { WitnessRpc } from '../../durable-objects/interfaces/witness.ts';
 import { within } from '../../runtime/waiting.ts';
@@ -21,7 +24,7 @@ export interface FallbackSources {
   now(): number;
   readonly shared: Pick<SharedSnapshots, 'readWithin'>;
   witness(number: number): Pick<WitnessRpc, 'witnessedSnapshot'>;
-  healthMonitor(pool: string, vantage: string): Pick<HealthMonitorRpc, 'discoveredBackends'>;
+  healthMonitor(pool: string, vantage: string): Pick<HealthMonitorRpc, 'discoveredBackends' | 'status'>;
   /** Null if no configuration ships with this Worker. */
   shippedDigest(): string | null;
 }
@@ -45,12 +48,17 @@ export async function loadFallback(sources: FallbackSources, user: CacheUser): P
   const { newest, isComplete } = newestWitness(replies, sources.shippedDigest());
   const witnessed = newest?.snapshot ?? null;
   const isCurrent = isComplete && witnessed !== null;
-  // Even then the copy is of use, since only it has health statuses.
+  // Even then the copy is of use, since its health statuses save calls to the monitors.
   const copy = (await (isCurrent ? within(reading, SEALED_READ_MS) : reading))?.snapshot ?? null;
   if (!isCurrent && copy === null) return null;
   const config = witnessed?.version === copy?.version ? null : (witnessed?.config ?? null);
   const snapshot = witnessed === null ? copy : merge(copy, { ...witnessed, config });
-  return snapshot && { snapshot: await withMonitorsLists(sources, snapshot), isCurrent, roundTripMs };
+  if (snapshot === null) return null;
+  const [listed, health] = await Promise.all([
+    withMonitorsLists(sources, snapshot),
+    monitorsHealth(sources, snapshot),
+  ]);
+  return { snapshot: { ...listed, health }, isCurrent, roundTripMs };
 }
 
 export function reportFallback(
@@ -77,6 +85,35 @@ async function withMonitorsLists(sources: FallbackSources, snapshot: EdgeSnapsho
   if (found.length === 0) return snapshot;
   const members = { ...known, ...Object.fromEntries(found) };
   return { ...snapshot, members, config: withDiscoveredBackends(config, members) };
+}
+
+/** Nor do they keep health statuses, without which an unhealthy auth service could admit clients. */
+async function monitorsHealth(
+  sources: FallbackSources,
+  { config, health: known }: EdgeSnapshot,
+): Promise<EdgeSnapshot['health']> {
+  const pools = Object.entries(config.pools).map(async ([name, { health }]) => {
+    if (health === undefined || Object.hasOwn(known, name)) return [];
+    const vantages = vantagesOf(health);
+    const replies = await Promise.all(
+      vantages.map((vantage) => replyOf(() => sources.healthMonitor(name, vantage).status())),
+    );
+    const votes = replies.flatMap((states, index) =>
+      Object.entries(states ?? {}).map(([id, { state, since, lastError }]) => ({
+        id,
+        state,
+        since,
+        vantage: vantages[index] ?? '',
+        reason: lastError ?? '',
+      })),
+    );
+    const statuses = [...Map.groupBy(votes, ({ id }) => id)].flatMap(([id, own]) => {
+      const status = majorityHealthStatus(own, vantages.length, 'unknown');
+      return status ? [[id, { ...status, since: Math.max(...own.map(({ since }) => since)), epoch: 0 }]] : [];
+    });
+    return [[name, Object.fromEntries(statuses)]];
+  });
+  return { ...known, ...Object.fromEntries((await Promise.all(pools)).flat()) };
 }
 
 async function replyOf<T>(call: () => Promise<T>): Promise<T | null> {

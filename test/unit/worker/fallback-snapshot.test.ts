@@ -35,10 +35,14 @@ const snapshotOf = (version: number, healthEpoch = 0) =>
   ({
     version,
     healthEpoch,
-    config: { pools: {}, routes: [{ id: `v${version}` }], staleness: { configMs: 2_000 } },
+    config: {
+      pools: { auth: { health: { vantages: ['weur', 'enam', 'apac'] } } },
+      routes: [{ id: `v${version}` }],
+      staleness: { configMs: 2_000 },
+    },
     health: {},
     shardMap: { epoch: 1 },
-  }) as SnapshotReply;
+  }) as unknown as SnapshotReply;
 
 const positionOf = (version: number): Position =>
   advance(version > 1 ? positionOf(version - 1) : null, null, `${version}`, 0);
@@ -67,7 +71,12 @@ function newIsolate(situation: Situation) {
       return { position: positionOf(version), shippedDigests: ['applied'], snapshot: snapshotOf(version) };
     },
   }));
-  const sources = { now, shared, witness, healthMonitor: vi.fn(), shippedDigest: () => shipped };
+  const stateIf = (isUp: boolean) => ({ state: isUp ? 'healthy' : 'unhealthy', since: 1 });
+  const healthMonitor = (_pool: string, vantage: string) => ({
+    discoveredBackends: vi.fn(),
+    status: vi.fn().mockResolvedValue({ a: stateIf(vantage === 'weur'), b: stateIf(vantage !== 'weur') }),
+  });
+  const sources = { now, shared, witness, healthMonitor, shippedDigest: () => shipped };
   const events: string[] = [];
   const source = new SnapshotSource({
     now,
@@ -114,6 +123,14 @@ it("keeps the copy's health statuses, and calls each witness once for concurrent
   const { visit, source, witness } = newIsolate({ witnesses: [2, 2], copy: 1 });
   await visit();
   expect([source.peek()?.healthEpoch, witness.mock.calls]).toEqual([7, [[0], [1]]]);
+});
+
+it('gets the health statuses that witnesses lack from the majority of the monitors', async () => {
+  const { visit, source } = newIsolate({ witnesses: [2, 2] });
+  await visit();
+  expect(source.peek()?.health).toMatchObject({
+    auth: { a: { state: 'unhealthy' }, b: { state: 'healthy' } },
+  });
 });
 
 it('calls no witness for a Directory that fails once', async () => {
