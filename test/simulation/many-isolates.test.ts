@@ -1,0 +1,28 @@
+// Isolates that each serve a single request act as one load balancer. The real edge and objects run on virtual time.
+// @module-tag slow
+import { expect, it } from 'vitest';
+import { faultyShare, siteWith, threeBackends } from '../../tools/bench/world/backend-scenarios.ts';
+import { play } from '../../tools/bench/world/play.ts';
+
+/** The backend is faulty for two minutes, in which it would get a third of the requests. */
+function playWith(type: 'failing' | 'hanging' | 'slow', strategy: 'consistent-hash' | 'peak-ewma') {
+  const site = siteWith(type, 1);
+  const backendFaults = site.backendFaults?.map((fault) => ({ ...fault, fromMs: 10_000 })) ?? [];
+  return play({ ...site, warmUpSeconds: 10, seconds: 120, backendFaults }, threeBackends(strategy, true), 1);
+}
+
+it('ejects a backend that responds with 500', async () => {
+  const { failed, requests } = await playWith('failing', 'consistent-hash');
+  expect(failed).toBeGreaterThan(0);
+  expect(failed / requests).toBeLessThan(0.15);
+});
+
+it('ejects a backend that hangs, and moves the requests that wait for it', async () => {
+  const played = await playWith('hanging', 'consistent-hash');
+  expect(faultyShare(played)).toBeLessThan(0.15);
+  expect(played.failed).toBeLessThan(played.slow / 2);
+});
+
+it('avoids a slow backend with peak-ewma', async () => {
+  expect(faultyShare(await playWith('slow', 'peak-ewma'))).toBeLessThan(0.2);
+});
