@@ -71,7 +71,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
   constructor(ctx: DurableObjectState, unconfined: TelemetryEnv) {
     super(ctx, unconfined, 'Telemetry');
     const { env } = this;
-    this.counters = new CounterStore(ctx.storage.sql, Date.now());
+    this.counters = ctx.storage.transactionSync(() => new CounterStore(ctx.storage.sql, Date.now()));
     this.ring = ctx.storage.transactionSync(() => new SecondRing(ctx.storage.sql));
     this.eventStore = new EventStore(ctx.storage.sql);
     this.incidentStore = new IncidentStore(ctx.storage.sql);

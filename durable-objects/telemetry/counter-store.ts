@@ -1,8 +1,9 @@
-// Telemetry's cumulative counters, from which metrics and statistics are served. Each isolate has one row with the
-// number of its last batch and its sums, so that a batch writes only one row. The sums of the isolates that have been
-// silent for longest are merged into shared tables.
+// Telemetry's cumulative counters, from which metrics and statistics are served. Isolates are hashed into a few
+// buckets. Each is one row, with their sums and the numbers of their last batches, so that a batch reads and writes one
+// row, however many isolates come and go.
 import { CLOCK_TOLERANCE_MS } from '../../core/clock-steps.ts';
 import type { ConfiguredNames } from '../../core/metrics/configured-names.ts';
+import { hashKey } from '../../core/sharding/key-hash.ts';
 import type { CounterKey, ShardWork, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { hasColumn } from '../storage/has-column.ts';
 import { addWork, decodeSums, encodeSums, type IsolateSums, NO_WORK } from './isolate-sums.ts';
@@ -14,15 +15,18 @@ import { addToSeries, type Series, seriesKey } from './second-counters.ts';
 const TOTALS_MAX = 5_000;
 /** From this share of a limit on, the series of removed routes and backends give up their slots. */
 const NEARLY_FULL = 0.8;
-/**
- * The most isolates that have a row. Those silent for longest are deleted, as an isolate lives for hours, not weeks.
- */
+/** About this many isolates are remembered. Those silent for longest are forgotten, as an isolate lives for hours. */
 const ISOLATES_MAX = 10_000;
-/** Isolates with their own sums, which are read with the first batch after hibernation. */
-const SUMS_MAX = 100;
+/** All of them are read with the first batch after hibernation. */
+const BUCKETS = 64;
 
-// `totals`, `shardWork` and `measures` have the counts of isolates without their own sums. In version 0.1.0 these
-// were all isolates.
+/** The number of each isolate's last batch, the longest silent isolate first. */
+type Sequences = [isolate: string, sequence: number][];
+
+const bucketOf = (isolate: string): string => `bucket-${(hashKey(isolate) >>> 0) % BUCKETS}`;
+
+// The buckets are in `isolates`, where earlier releases had a row for each isolate. `totals`, `shardWork` and `measures`
+// have the counts of those, and of buckets that outgrew their row.
 const SCHEMA = `
   CREATE TABLE IF NOT EXISTS isolates (isolate TEXT PRIMARY KEY, sequence INTEGER NOT NULL, heard INTEGER NOT NULL)
     WITHOUT ROWID;
@@ -44,17 +48,18 @@ interface Totals {
 
 export class CounterStore {
   readonly #sql: SqlStorage;
-  readonly #isolatesMax: number;
+  readonly #bucketSize: number;
   /** Null until they are read. */
   #totals: Totals | null = null;
 
   constructor(sql: SqlStorage, nowMs: number, isolatesMax = ISOLATES_MAX) {
     this.#sql = sql;
-    this.#isolatesMax = isolatesMax;
+    this.#bucketSize = Math.ceil(isolatesMax / BUCKETS);
     sql.exec(SCHEMA);
     if (!hasColumn(sql, 'isolates', 'sums')) {
       sql.exec("ALTER TABLE isolates ADD COLUMN sums TEXT NOT NULL DEFAULT ''");
     }
+    if (!hasColumn(sql, 'isolates', 'sequences')) this.#migrate(nowMs);
     // Counting cannot have begun in the future, whatever a clock that was ahead said.
     sql.exec(
       'INSERT INTO started (only_row, at) VALUES (1, ?) ON CONFLICT DO UPDATE SET at = excluded.at WHERE at > ?',
@@ -72,13 +77,17 @@ export class CounterStore {
    * other, so only the highest number is stored. Call it within a transaction, and `onRollback` if that fails.
    */
   applyBatch(batch: TelemetryBatch, nowMs: number): boolean {
+    const bucket = bucketOf(batch.isolate);
     const [known] = this.#sql
-      .exec<{ sequence: number; sums: string }>(
-        'SELECT sequence, sums FROM isolates WHERE isolate = ?',
-        batch.isolate,
+      .exec<{ sequences: string; sums: string }>(
+        'SELECT sequences, sums FROM isolates WHERE isolate = ?',
+        bucket,
       )
       .toArray();
-    if (known && known.sequence >= batch.sequence) return false;
+    const before: Sequences = JSON.parse(known?.sequences ?? '[]');
+    if (before.some(([isolate, last]) => isolate === batch.isolate && last >= batch.sequence)) return false;
+    const sequences = before.filter(([isolate]) => isolate !== batch.isolate);
+    sequences.push([batch.isolate, batch.sequence]);
     const totals = this.#read();
     const isolateSums = decodeSums(known?.sums ?? '');
     for (const item of batch.requests) {
@@ -92,16 +101,11 @@ export class CounterStore {
       addNumbers(isolateSums.measures, totals.measures.add(key, numbers), numbers);
     }
     let sums = encodeSums({ ...isolateSums, work: isolateWork });
-    if (!fitsRow(sums)) {
+    if (!fitsRow(sums + JSON.stringify(sequences))) {
       this.#addToAll({ ...isolateSums, work: isolateWork });
       sums = '';
     }
-    this.#sql.exec(
-      `INSERT INTO isolates (isolate, sequence, heard, sums) VALUES (?, ?, ?, ?)
-       ON CONFLICT (isolate) DO UPDATE SET sequence = excluded.sequence, heard = excluded.heard, sums = excluded.sums`,
-      ...[batch.isolate, batch.sequence, nowMs, sums],
-    );
-    if (!known) this.#evictOldIsolates();
+    this.#writeBucket(bucket, sequences, sums, nowMs);
     return true;
   }
 
@@ -163,7 +167,7 @@ export class CounterStore {
     return this.#read().measures.all;
   }
 
-  /** O(series of all isolates with sums) for the first call. */
+  /** O(series of all buckets) for the first call. */
   #read(): Totals {
     if (this.#totals !== null) return this.#totals;
     const series = new Map<string, Series>();
@@ -191,39 +195,35 @@ export class CounterStore {
     return this.#totals;
   }
 
-  #evictOldIsolates(): void {
-    const { all, withSums } = this.#sql
-      .exec<{ all: number; withSums: number }>(
-        `SELECT count(*) AS "all", count(*) FILTER (WHERE sums <> '') AS withSums FROM isolates`,
-      )
-      .one();
-    if (withSums > SUMS_MAX) this.#mergeOldest(withSums - SUMS_MAX / 2);
-    if (all <= this.#isolatesMax) return;
+  #writeBucket(bucket: string, sequences: Sequences, sums: string, nowMs: number): void {
     this.#sql.exec(
-      'DELETE FROM isolates WHERE isolate IN (SELECT isolate FROM isolates ORDER BY heard LIMIT ?)',
-      all - this.#isolatesMax + Math.ceil(this.#isolatesMax / 10),
+      `INSERT INTO isolates (isolate, sequence, heard, sequences, sums) VALUES (?, 0, ?, ?, ?)
+       ON CONFLICT (isolate) DO UPDATE SET heard = excluded.heard, sequences = excluded.sequences, sums = excluded.sums`,
+      ...[bucket, nowMs, JSON.stringify(sequences.slice(-this.#bucketSize)), sums],
     );
   }
 
-  /** Moves the sums of this many isolates, the longest silent ones, to the tables for all. */
-  #mergeOldest(isolates: number): void {
+  /** Replaces the rows of single isolates. */
+  #migrate(nowMs: number): void {
     const series = new Map<string, Series>();
     const measures: Measures = new Map();
     let work = NO_WORK;
-    const oldest = this.#sql
-      .exec<{ isolate: string; sums: string }>(
-        "SELECT isolate, sums FROM isolates WHERE sums <> '' ORDER BY heard LIMIT ?",
-        isolates,
-      )
-      .toArray();
-    for (const { isolate, sums } of oldest) {
+    const buckets = new Map<string, Sequences>();
+    const rows = this.#sql.exec<{ isolate: string; sequence: number; sums: string }>(
+      'SELECT isolate, sequence, sums FROM isolates ORDER BY heard',
+    );
+    for (const { isolate, sequence, sums } of rows) {
+      const bucket = bucketOf(isolate);
+      buckets.set(bucket, [...(buckets.get(bucket) ?? []), [isolate, sequence]]);
       const isolateSums = decodeSums(sums);
       for (const one of isolateSums.series.values())
         addToSeries(series, one, one.count, Number.POSITIVE_INFINITY);
       for (const [key, numbers] of isolateSums.measures) addNumbers(measures, key, numbers);
       work = addWork(work, isolateSums.work);
-      this.#sql.exec("UPDATE isolates SET sums = '' WHERE isolate = ?", isolate);
     }
+    this.#sql.exec('DELETE FROM isolates');
+    this.#sql.exec("ALTER TABLE isolates ADD COLUMN sequences TEXT NOT NULL DEFAULT '[]'");
+    for (const [bucket, sequences] of buckets) this.#writeBucket(bucket, sequences, '', nowMs);
     this.#addToAll({ series, measures, work });
   }
 

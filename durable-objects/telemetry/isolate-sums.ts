@@ -1,4 +1,4 @@
-// The cumulative counts that one isolate has reported (requests, calls to shards, other metrics), and their JSON form
+// The cumulative counts of a bucket of isolates (requests, calls to shards, other metrics), and their JSON form
 // in its row of counter-store.ts.
 import type { ShardWork } from '../interfaces/telemetry.ts';
 import type { Measures } from './measures.ts';

@@ -182,7 +182,6 @@ describe('Telemetry', () => {
   it('forgets removed backends wherever they are stored, and keeps their requests in the totals', async () => {
     await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
       const store = new CounterStore(sql, NOW_MS);
-      // So many isolates that the counts of some move to the shared tables.
       for (let i = 0; i < 120; i++)
         store.applyBatch(ofBackends(1, ['a', 'gone'], `isolate-${i}`), NOW_MS + i);
       store.dropRemovedSeries(
@@ -228,15 +227,12 @@ describe('Telemetry', () => {
   it('forgets the isolates that have been silent longest, and nothing that they counted', async () => {
     const { stub } = freshTelemetry();
     await runInDurableObject(stub, (_instance, state) => {
-      const store = new CounterStore(state.storage.sql, NOW_MS, 500);
+      const store = new CounterStore(state.storage.sql, NOW_MS, 128);
       const shardWork = { operations: 1, objectCalls: 2, rowsWritten: 3 };
       for (let i = 0; i <= 500; i++) {
         store.applyBatch(batch(1, { isolate: `isolate-${i}`, shardWork }), NOW_MS + i);
       }
-      const count = (where = '') =>
-        Number(state.storage.sql.exec(`SELECT count(*) AS n FROM isolates ${where}`).one().n);
-      expect(count()).toBe(450);
-      expect(count("WHERE sums <> ''")).toBeLessThanOrEqual(100);
+      expect(state.storage.sql.exec('SELECT count(*) AS n FROM isolates').one().n).toBeLessThanOrEqual(64);
       const reopened = new CounterStore(state.storage.sql, NOW_MS);
       for (const known of [store, reopened]) {
         expect([...known.readTotals()]).toEqual([{ ...key(), count: 501 }]);
@@ -251,7 +247,18 @@ describe('Telemetry', () => {
     });
   });
 
-  it('writes few rows: one for the isolate, and one for each ten seconds', async () => {
+  it('keeps the sums and batch numbers of a release that had a row for each isolate', async () => {
+    await runInDurableObject(freshTelemetry().stub, (_instance, { storage: { sql } }) => {
+      new CounterStore(sql, NOW_MS).applyBatch(batch(7), NOW_MS);
+      sql.exec("UPDATE isolates SET isolate = 'isolate-1', sequence = 7");
+      sql.exec('ALTER TABLE isolates DROP COLUMN sequences');
+      const store = new CounterStore(sql, NOW_MS);
+      expect([7, 8].map((sequence) => store.applyBatch(batch(sequence), NOW_MS))).toEqual([false, true]);
+      expect([...new CounterStore(sql, NOW_MS).readTotals()]).toEqual([{ ...key(), count: 2 }]);
+    });
+  });
+
+  it('writes few rows, however many isolates come: one for the totals, and one for each ten seconds', async () => {
     const { stub } = freshTelemetry();
     await runInDurableObject(stub, async (_instance, state) => {
       const { sql } = state.storage;
@@ -267,9 +274,9 @@ describe('Telemetry', () => {
       const requests = ['a', 'b', 'c'].flatMap((backend) =>
         [0, 4, 9].map((s) => ({ ...key({ backend }), second: NOW_SECOND + s, count: 100, durationsMs: [1] })),
       );
-      for (const sequence of [1, 2]) {
+      for (let i = 0; i < 120; i++) {
         rowsWritten = 0;
-        store.applyBatch(batch(sequence, { requests }), NOW_MS);
+        store.applyBatch(batch(1, { isolate: `isolate-${i}`, requests }), NOW_MS);
         ring.count({ requests }, NOW_MS, { cacheUse: 'what the cache is asked for' });
         expect(rowsWritten).toBe(2);
       }
