@@ -44,8 +44,8 @@ export function reportOf(
       'roundel.json has no backends yet. To add your servers, run this in the project, with one --origin each:',
     lacksOrigins && indented(['npx roundel init --origin URL']),
     home
-      ? `To deploy (needs the Workers Paid plan) with the data in ${home}, which cannot change later:`
-      : 'To deploy (needs the Workers Paid plan), set ROUNDEL_HOME in wrangler.toml to the region nearest to your\n' +
+      ? `To deploy with the data in ${home}, which cannot change later:`
+      : 'To deploy, set ROUNDEL_HOME in wrangler.toml to the region nearest to your\n' +
         'origins. The default is enam, and it cannot change later. Then:',
     indented(['npx wrangler login', deploy, 'npx wrangler secret put ROUNDEL_ADMIN_TOKEN']),
   ];

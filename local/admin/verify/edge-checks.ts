@@ -16,7 +16,7 @@ export function edgeChecks(session: RunSession, { bindingProblems, deployment }:
   return [
     {
       name: 'ready',
-      remedy: `${SEE_STATUS}. On Cloudflare, the account needs the Workers Paid plan`,
+      remedy: `${SEE_STATUS}. On the Workers Free plan, a daily quota may be spent`,
       async run() {
         const body = await session.json<{ ready?: boolean } | null>('/ready');
         if (body?.ready !== true) throw new Fault('the response is not that of the readiness probe');

@@ -253,6 +253,20 @@ it.each(['wrangler.toml', 'docs/examples/own-worker/wrangler.toml'])(
   },
 );
 
+it('a new project has nothing that the Free plan refuses, and offers the limits that a clone keeps', () => {
+  const text = read(repository, 'docs/examples/own-worker/wrangler.toml');
+  const { limits, vars, migrations } = parse(text);
+  expect([limits, vars]).toEqual([undefined, {}]);
+  // Free has only objects with SQLite (durable-objects/platform/pricing).
+  expect(migrations).toEqual([{ tag: 'v1', new_sqlite_classes: expect.any(Array) }]);
+  const uncommented = text.replace(/^# (?=\[limits]|(cpu_ms|subrequests|ROUNDEL_SUBREQUESTS) =)/gm, '');
+  for (const one of [uncommented, read(repository, 'wrangler.toml')])
+    expect(parse(one)).toMatchObject({
+      limits: { cpu_ms: 300_000, subrequests: 50_000 },
+      vars: { ROUNDEL_SUBREQUESTS: '50000' },
+    });
+});
+
 it('.dev.vars.example names every token and secret', () => {
   const names = (path: string) => new Set(read(repository, path).match(/ROUNDEL_\w+_(TOKEN|SECRET)/g));
   expect(names('.dev.vars.example')).toEqual(names('worker/types/env.ts'));
