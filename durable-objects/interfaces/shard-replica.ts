@@ -71,7 +71,7 @@ export interface LookupQuery {
   readonly bookmark?: Viewstamp | null;
   /** False for `explain`, which looks up without taking a lease. */
   readonly wantLease: boolean;
-  /** A speculative lookup. It takes no lease either, but a client will probably get the response. */
+  /** A speculative lookup. Even if it takes no lease, a client will probably get the response. */
   readonly isEarly?: boolean;
   /**
    * Identifies the request that gets the lease. If the reply was late or lost, the same requester gets the lease again.

@@ -15,6 +15,8 @@ const POLL_INTERVAL_MS = 600;
 const BUSY_MS = 1_200;
 /** Polling starts after this many calls in a row, since one edge alone makes two: a lookup and a store. */
 const BUSY_CALLS = 3;
+/** A shard's only replica is no nearer to the edges than the Directory, so its polls pay only under lasting load. */
+const BUSY_CALLS_ALONE = 10;
 /**
  * A replica this far from the Directory polls on every call. Otherwise its edges would wait longer for the Directory than
  * for a more distant replica that is busy.
@@ -46,11 +48,12 @@ export class NewestVersions {
   }
 
   /** Records the versions in a caller's header, and polls the Directory if that is due. */
-  observe(header: EdgeHeader, nowMs: number): void {
+  observe(header: EdgeHeader, nowMs: number, isOnlyReplica = false): void {
     this.#merge(header);
     this.#calls = nowMs - this.#calledAt < BUSY_MS ? this.#calls + 1 : 1;
     this.#calledAt = nowMs;
-    if ((this.#calls < BUSY_CALLS && !this.#isFar) || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
+    const isBusy = this.#calls >= (isOnlyReplica ? BUSY_CALLS_ALONE : BUSY_CALLS);
+    if ((!isBusy && !this.#isFar) || nowMs - this.#polledAt < POLL_INTERVAL_MS) return;
     if (this.#backoff.leftMs(nowMs) > 0) return;
     this.#polledAt = nowMs;
     this.#poll().then(

@@ -57,6 +57,7 @@ export class ReplicaHost {
   readonly #newestVersions: NewestVersions;
   readonly #capacityReporter: CapacityReporter;
   readonly #evictions: EvictionReport;
+  #isOnlyReplica = false;
   #running: (Ready & { readonly peers: PeerCalls }) | null = null;
 
   constructor(parts: ReplicaHostParts) {
@@ -94,7 +95,7 @@ export class ReplicaHost {
    */
   async ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness> {
     if (!PROTOCOLS_UNDERSTOOD.has(header.protocol)) return { type: 'unknown-protocol' };
-    this.#newestVersions.observe(header, Date.now());
+    this.#newestVersions.observe(header, Date.now(), this.#isOnlyReplica);
     const calls = this.#running?.peers.depthErrors.take(Date.now()) ?? 0;
     if (calls > 0) this.#report('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });
     const ready = this.bootIfRegistered() ?? (await this.register(to));
@@ -122,6 +123,7 @@ export class ReplicaHost {
     const replicas = this.#registrationRecord.members();
     const head = replicas === null ? null : this.store.head();
     if (replicas === null || head === null) return null;
+    this.#isOnlyReplica = replicas.length === 1;
     const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, replicas, this.work);
     this.storage.resume();
     const replica = new RunningReplica(this.store, {

@@ -89,7 +89,19 @@ it("a hit in a new isolate takes one lookup too, using its data center's snapsho
   });
 });
 
-it('a miss after a pause gets its lease from a second lookup, and is stored', async () => {
+it('a miss after a pause gets its lease from its speculative lookup, and is stored', async () => {
+  let tries = 0;
+  // A lease is given back if the Directory is much slower than the shard.
+  await waitUntil(
+    async () => lookupsOf((await afterPause(`/miss-${++tries}`)).calls).join() === 'early lookup',
+  );
+  await waitUntil(async () => (await send({ path: `/miss-${tries}` })).isHit);
+  expect(fetchesOf(`/miss-${tries}`)).toBe(1);
+});
+
+it('behind an access rule, it gets its lease from a second lookup', async () => {
+  await change({ deny: ['192.0.2.0/24'] });
+  await afterPause('/page');
   const { status, calls } = await afterPause('/new');
   expect([status, ...lookupsOf(calls)]).toEqual([200, 'early lookup', 'lookup']);
   await waitUntil(async () => (await send({ path: '/new' })).isHit);

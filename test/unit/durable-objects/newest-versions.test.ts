@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { PROTOCOL_VERSION } from '../../../core/replication/state/messages.ts';
 import { NewestVersions } from '../../../durable-objects/shard-replica/newest-versions.ts';
 
-function setUp(roundTripMs = 20) {
+function setUp(roundTripMs = 20, isOnlyReplica = false) {
   let calledAt = 0;
   const directory = { mapEpoch: 1, configVersion: 1, healthEpoch: 1, calls: 0, fails: false };
   const versions = new NewestVersions(
@@ -21,7 +21,7 @@ function setUp(roundTripMs = 20) {
   const callEvery = async (everyMs: number, fromMs: number, untilMs: number) => {
     for (let nowMs = fromMs; nowMs <= untilMs; nowMs += everyMs) {
       calledAt = nowMs;
-      versions.observe(caller, nowMs);
+      versions.observe(caller, nowMs, isOnlyReplica);
       await Promise.resolve();
       await Promise.resolve();
     }
@@ -46,6 +46,14 @@ describe("the version header in a replica's replies", () => {
     const { directory, callEvery } = setUp();
     await callEvery(1_300, 0, 60_000);
     expect(directory.calls).toBe(0);
+  });
+
+  it('causes none from the only replica for a short burst, but under lasting load', async () => {
+    const { directory, callEvery } = setUp(20, true);
+    await callEvery(100, 0, 800);
+    expect(directory.calls).toBe(0);
+    await callEvery(100, 900, 2_000);
+    expect(directory.calls).toBe(2);
   });
 
   it.each([

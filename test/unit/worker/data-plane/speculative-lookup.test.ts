@@ -1,6 +1,6 @@
 // Speculative lookups: how many an isolate makes, which replies are used, and that the bodies of the others are
 // released.
-import { expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { SpeculativeLookupLimiter } from '../../../../core/cache/speculative-lookup-limiter.ts';
 import { SpeculativeLookup } from '../../../../worker/data-plane/request/speculative-result.ts';
 import type { Lookup, LookupOptions } from '../../../../worker/shards/cache-client.ts';
@@ -8,11 +8,14 @@ import type { Lookup, LookupOptions } from '../../../../worker/shards/cache-clie
 const QUERY = ['group', 'key'];
 const OPTIONS = { key: 'key' } as LookupOptions;
 
-function earlyWith(decision: object) {
+afterEach(() => void vi.useRealTimers());
+
+function earlyWith(decision: object, lease: object | null = null) {
+  const releaseLease = vi.fn();
   const stream = { isCancelled: false, cancel: async () => Object.assign(stream, { isCancelled: true }) };
-  const lookup = { type: 'decision', decision, body: stream } as unknown as Lookup;
-  const pending = Promise.resolve({ lookup, sentAt: 7, signature: QUERY, options: OPTIONS });
-  return { stream, early: new SpeculativeLookup(pending) };
+  const lookup = { type: 'decision', decision, lease, body: stream } as unknown as Lookup;
+  const pending = Promise.resolve({ lookup, sentAt: 7, signature: QUERY, options: OPTIONS, releaseLease });
+  return { stream, releaseLease, early: new SpeculativeLookup(pending) };
 }
 
 it('a fresh hit is used once, with the time at which it was requested, and keeps its body', async () => {
@@ -43,6 +46,22 @@ it('the body is released if the request ends before it arrives', async () => {
   const { early, stream } = earlyWith({ type: 'hit', refresh: false });
   early.drop();
   await expect.poll(() => stream.isCancelled).toBe(true);
+});
+
+it.each([
+  ['is used if the configuration comes soon', 200, QUERY, true],
+  ['is released if the configuration is late', 300, QUERY, false],
+  ['is released if the configuration has changed the lookup', 0, ['other'], false],
+])('the lease of a miss %s', async (_, afterMs, query, isUsed) => {
+  vi.useFakeTimers();
+  const { early, releaseLease } = earlyWith({ type: 'miss' }, { view: 1 });
+  void early.expireLease();
+  await vi.advanceTimersByTimeAsync(afterMs);
+  expect((await early.take(query)) !== null).toBe(isUsed);
+  await vi.advanceTimersByTimeAsync(1_000);
+  early.drop();
+  expect(await early.hasLease()).toBe(false);
+  expect(releaseLease).toHaveBeenCalledTimes(isUsed ? 0 : 1);
 });
 
 it('an isolate makes one speculative lookup per key, for at most 32 keys a second', () => {

@@ -30,7 +30,7 @@ import { lookUp, sendLookup } from '../shard/send-lookup.ts';
 import { store, storeRevalidated } from './store.ts';
 
 /**
- * Does nothing unless this request holds the lease, or got its stale hit from a speculative lookup, which requests
+ * Does nothing unless this request holds the lease, or got its stale hit from a speculative lookup that requested
  * none. Call before the hit's body is sent: the refresh may need it, too.
  */
 export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {

@@ -138,6 +138,10 @@ class ShardLookup {
     const { edge, route } = this.#ctx;
     const wait = this.#waiter;
     const beganAt = edge.now();
+    const early = speculativeLookups.get(this.#ctx.state);
+    // The holder of the lease must not join the requests that wait for it.
+    const leased = early && (await early.hasLease()) ? await this.#queryShard(edge.now()) : null;
+    if (leased?.type === 'result') return leased.result;
     if (this.#mayJoinWithoutLookup && !wait.hasJoined && !this.#isWaitFutile(beganAt))
       await this.#joinWithoutLookup();
     for (;;) {

@@ -1,7 +1,8 @@
 // Speculative lookup: while a request waits for the isolate's configuration to be checked, routes it by the one that
 // may be outdated, only to send its cache lookup in parallel and save a round trip (speculative-result.ts holds
-// the result). No rule is applied here, and nothing is counted or served.
+// the result). No rule is applied here, and nothing is served.
 import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
+import { hasRules } from '../../../../core/config/routing/rule-order.ts';
 import type { Target } from '../../../../core/http/url/target.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { isUnconditional } from '../../../../core/site-rules/rewrite.ts';
@@ -16,8 +17,10 @@ import {
   SpeculativeLookup,
   speculativeLookups,
 } from '../../request/speculative-result.ts';
+import { holdsLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
 import { contestedVary, lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
+import { admissionOptionsOf } from '../shard/admission-options.ts';
 import { lookupOptionsOf, sendLookup } from '../shard/send-lookup.ts';
 import { sessionOf } from './shard-lookup.ts';
 import { bypassOf, keyedLookupOf } from './tiered-lookup.ts';
@@ -26,8 +29,10 @@ import { bypassOf, keyedLookupOf } from './tiered-lookup.ts';
 export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): void {
   const { request, method, state } = incoming;
   // Outside Cloudflare the objects are on the same machine, so there is no round trip to save.
-  if (isOnCloudflare(request) && (method === 'GET' || method === 'HEAD'))
-    speculativeLookups.set(state, new SpeculativeLookup(lookUpSpeculatively(incoming, target)));
+  if (!isOnCloudflare(request) || (method !== 'GET' && method !== 'HEAD')) return;
+  const early = new SpeculativeLookup(lookUpSpeculatively(incoming, target));
+  speculativeLookups.set(state, early);
+  incoming.executionCtx.waitUntil(early.expireLease());
 }
 
 async function lookUpSpeculatively(
@@ -50,6 +55,9 @@ async function lookUpSpeculatively(
   if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
+  // A client that a rule may refuse must not hold up others, nor decide what is stored.
+  const wantLease = holdsLease(ctx) && !hasRules(route) && ctx.guards.length === 0;
+  const admission = admissionOptionsOf(snapshot, route, ctx.received);
   const options = lookupOptionsOf(ctx, {
     ...keyed,
     level: consistency,
@@ -57,11 +65,20 @@ async function lookUpSpeculatively(
     fallback: isInstalledSnapshot ? ctx.currentFallbackPool() : null,
     fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
     isEarly: true,
+    wantLease,
+    ...(wantLease && admission),
     seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
   });
   const sentAt = edge.now();
   const lookup = await sendLookup(ctx, options);
-  return { lookup, sentAt, options, signature: lookupSignature(snapshot.shardMap, options) };
+  const lease = lookup.type === 'decision' ? lookup.lease : null;
+  return {
+    lookup,
+    sentAt,
+    options,
+    signature: lookupSignature(snapshot.shardMap, { ...options, ...admission }),
+    releaseLease: () => releaseLeaseInBackground(ctx, { key: keyed.key, lease }),
+  };
 }
 
 /** False also if the lookup depends on an auth service's response. */
