@@ -43,6 +43,7 @@ import { addResizeOptions, resizeTable, runResize } from './resize/run-resize.ts
 import { addRestartsOptions, runRestarts } from './restarts/run-restarts.ts';
 import { addSoakOptions, findingsTable, runSoak } from './restarts/run-soak.ts';
 import { runShards, shardsPlots, shardsTable } from './shards/run-shards.ts';
+import { isolateTable, runIsolate } from './startup/run-isolate.ts';
 import { runService, serviceTable } from './startup/run-service.ts';
 import { runStartup } from './startup/run-startup.ts';
 import { startupPlots, startupTable } from './startup/startup-report.ts';
@@ -162,6 +163,12 @@ export const LABS: Readonly<Record<string, Lab>> = {
     notInQuick: 'it builds the package, and starts the product again and again',
     workloads: ['first starts and restarts with one and three processes, and the demo; one request each'],
     run: withOutput(runService, serviceTable, goals('Self-hosted service')),
+  },
+  isolate: {
+    summary: 'CPU time of the first requests of an isolate, against the 10 ms of the Workers Free plan',
+    notInQuick: 'it waits for the background work of each request',
+    workloads: ['a miss, a hit and calls of the admin API, each in new isolates'],
+    run: withOutput(runIsolate, isolateTable, goals('First requests of an isolate')),
   },
   startup: {
     summary: 'CPU time and size of the bundle before its first request, on plain workerd',
