@@ -3,6 +3,7 @@
 // its replies, so that an outdated edge learns of newer ones from the shards that it calls anyway. While it gets many
 // calls, it also polls the Directory on behalf of all its edges. Its replies state how long ago that was, so the edges
 // need not poll.
+import { BUSY_CALLS, BUSY_CALLS_ALONE, BUSY_MS } from '../../core/directory/replica-polls.ts';
 import { DEFAULT_AGE_LIMITS } from '../../core/directory/snapshot-age.ts';
 import { Backoff, isOverloaded, OVERLOAD_BACKOFF } from '../../core/overload/backoff.ts';
 import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
@@ -11,12 +12,6 @@ import type { EdgeHeader } from '../interfaces/shard-replica.ts';
 
 /** The minimum time between two polls of the Directory. */
 const POLL_INTERVAL_MS = 600;
-/** If this object is called less often than edges poll the Directory themselves, it would save them nothing. */
-const BUSY_MS = 1_200;
-/** Polling starts after this many calls in a row, since one edge alone makes two: a lookup and a store. */
-const BUSY_CALLS = 3;
-/** A shard's only replica is no nearer to the edges than the Directory, so its polls pay only under lasting load. */
-const BUSY_CALLS_ALONE = 10;
 /**
  * A replica this far from the Directory polls on every call. Otherwise its edges would wait longer for the Directory than
  * for a more distant replica that is busy.

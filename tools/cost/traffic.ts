@@ -1,6 +1,7 @@
 // The traffic model: the traffic that a bill is for, and the rate of each operation in it.
 
 import { DEFAULT_CRAWL_THRESHOLD } from '../../core/config/values/crawl-threshold.ts';
+import { BUSY_CALLS_ALONE, BUSY_MS } from '../../core/directory/replica-polls.ts';
 import {
   ACTIVE_MS,
   BATCH_FROM,
@@ -132,6 +133,9 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
   const { calls: pollsMax } = costs.groupPollSecond;
   const pollsOfGroup =
     readReplicas === 1 ? Math.min(ofGroup, pollsMax) : atMostEvery(1 / pollsMax, ofGroup, readReplicas);
+  // A shard's only replica polls after a long run of calls without a pause.
+  const noPause = 1 - Math.exp((-(lookups + misses) / cacheGroups) * (BUSY_MS / 1_000));
+  const pollingShare = traffic.cacheReplicas === 1 ? noPause ** (BUSY_CALLS_ALONE - 1) : 1;
   return {
     lookups,
     fillsNew,
@@ -141,7 +145,7 @@ export function ratesOf(traffic: Traffic, costs: UnitCosts, renewSeconds: number
       (share) =>
         atMostEvery(1 / costs.pollSecond.calls, rps * share) * Math.exp(-POLL_SKIP_S * lookupsOf(share)),
     ),
-    groupPolls: ofGroup < 1 ? 0 : cacheGroups * pollsOfGroup,
+    groupPolls: ofGroup < 1 ? 0 : cacheGroups * pollsOfGroup * pollingShare,
     ...reportsOf((ofOne) => sumOverIsolates((share) => ofOne(rps * share)), 1 / costs.reportSecond.calls),
     healthChecks: traffic.backends / 10,
   };
@@ -160,7 +164,7 @@ function reportsOf(
     const reports = sumOverIsolates((rps) =>
       Math.max(atMostEvery(everySeconds, rps), rps * Math.exp(-PAUSE_S * rps)),
     );
-    // A report writes its isolate's row, and one for each ten seconds that its counts are from.
+    // A report writes one row of totals, and one for each ten seconds that its counts are from.
     return {
       reports,
       reportRows: 2 * reports + sumOverIsolates((rps) => 1 - Math.exp(-rps)) / 10,

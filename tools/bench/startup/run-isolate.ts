@@ -5,12 +5,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { adoptConfig } from '../../../local/start/adopt-config.ts';
 import { originsConfig } from '../../../local/start/origins-config.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
 import { serveEdge } from '../../../local/workerd/serve-edge.ts';
 import { openStateFolder } from '../../../local/workerd/state-folder.ts';
-import { sleep } from '../../../runtime/waiting.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
 import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
