@@ -4,7 +4,7 @@
 import type { EventCost, EventName } from '../../tools/cost/measure/events.ts';
 
 export const LIMITS: Readonly<Record<EventName, EventCost>> = {
-  idleMinute: { calls: 6, rowsWritten: 15, wakingSeconds: 0 },
+  idleMinute: { calls: 6, rowsWritten: 9, wakingSeconds: 0 },
   proxied: { calls: 2, rowsWritten: 2, wakingSeconds: 0 },
   miss: { calls: 38, rowsWritten: 51, wakingSeconds: 15 },
   hit: { calls: 33, rowsWritten: 34, wakingSeconds: 15 },
