@@ -105,8 +105,12 @@ export function countRows(cursor: RowCounts): void {
 
 function readCursors(): void {
   for (const { cursor, sum } of cursors.splice(0)) {
-    sum.rowsWritten += cursor.rowsWritten;
-    sum.rowsRead += cursor.rowsRead;
+    try {
+      sum.rowsWritten += cursor.rowsWritten;
+      sum.rowsRead += cursor.rowsRead;
+    } catch {
+      // Only its own object may touch an unfinished cursor. Its rows go uncounted, or the running object would crash.
+    }
   }
 }
 
