@@ -1,5 +1,5 @@
 // The Directory's side of core/load-balancing/shared/: takes in what isolates report about backends, and keeps the
-// ejections and latencies that follow. A pool has a row only while it has a suspect, or uses `peak-ewma`.
+// ejections and latencies that follow. A pool has a row only while it has a suspect or slow pages, or uses `peak-ewma`.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { initialHealthOf } from '../../core/discovery/discovered-backends.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
@@ -81,17 +81,20 @@ export class BackendReports {
       [...(current?.attempts ?? []), ...(current?.latencies ?? [])].map(({ pool }) => pool),
     );
     const watched: string[] = [];
+    const slowPools: string[] = [];
     const latencies = new Map<string, PoolLatencies>();
     for (const name of new Set([...this.#pools.keys(), ...reported])) {
       const record = this.#update(name, reported.has(name) ? current : undefined, continent, nowMs);
       const backends = record.outliers.watched(nowMs);
       watched.push(...(backends === 'all' ? [name] : backends.map((backend) => `${name}/${backend}`)));
+      const hasSlowPages = record.outliers.hasSlowPages(nowMs);
+      if (hasSlowPages) slowPools.push(name);
       const known = latenciesFor(record.latencies, continent, nowMs);
       if (known !== null) latencies.set(name, this.#budget.isAmple ? known : { ...known, unmeasured: [] });
-      else if (backends.length === 0) this.#delete(name);
+      else if (backends.length === 0 && !hasSlowPages) this.#delete(name);
     }
-    if (watched.length + latencies.size === 0 && extraPolls === undefined) return undefined;
-    return { watched, latencies, ...(extraPolls && { extraPolls }) };
+    if (this.#pools.size === 0 && extraPolls === undefined) return undefined;
+    return { watched, slowPools, latencies, ...(extraPolls && { extraPolls }) };
   }
 
   #update(
@@ -110,6 +113,7 @@ export class BackendReports {
     if (report === undefined && outliers.watch.suspects.length === 0) return record;
     const pool = this.#definitionOf(name);
     const members = this.#membersOf(name, record, pool);
+    const hadSlowPages = outliers.hasSlowPages(nowMs);
     const before = new Map(outliers.ejections());
     outliers.keepOnly(pool?.outlier.maxEjectedRatio === 0 ? new Map() : members, nowMs);
     if (report && pool) {
@@ -124,8 +128,9 @@ export class BackendReports {
     const isPublished =
       begun.length > 0 || [...before].some(([id, { until }]) => until > nowMs && !after.has(id));
     if (begun.length > 0) this.#budget.refill();
-    if (isPublished || (report?.isExtra && Math.abs(nowMs - record.savedAt) >= SAVE_EVERY_MS))
-      this.#save(name, record, isPublished, nowMs);
+    const isDue =
+      Math.abs(nowMs - record.savedAt) >= SAVE_EVERY_MS || outliers.hasSlowPages(nowMs) !== hadSlowPages;
+    if (isPublished || (report?.isExtra && isDue)) this.#save(name, record, isPublished, nowMs);
     for (const [backend, { at, ...ejection }] of begun) {
       const detail = { pool: name, backend, ...ejection };
       this.#state.recordEvents([{ at, type: 'backend-ejected', subject: `${name}/${backend}`, detail }]);

@@ -1,6 +1,7 @@
 // Isolates that each serve a single request act as one load balancer. The real edge and objects run on virtual time.
 // @module-tag slow
 import { expect, it } from 'vitest';
+import { sum } from '../../tools/bench/support/statistics.ts';
 import { faultyShare, siteWith, threeBackends } from '../../tools/bench/world/backend-scenarios.ts';
 import { play } from '../../tools/bench/world/play.ts';
 
@@ -25,4 +26,15 @@ it('ejects a backend that hangs, and moves the requests that wait for it', async
 
 it('avoids a slow backend with peak-ewma', async () => {
   expect(faultyShare(await playWith('slow', 'peak-ewma'))).toBeLessThan(0.2);
+});
+
+it('learns that slow pages are normal, and then neither reports nor tests for them', async () => {
+  const withPagesOf = (takesMs: number) => {
+    const site = siteWith(null, 1);
+    const pages = site.pages.map((page) => ({ ...page, takesMs }));
+    return play({ ...site, pages, seconds: 60 }, threeBackends('round-robin', false), 1);
+  };
+  const [fast, slow] = [await withPagesOf(100), await withPagesOf(5_000)];
+  expect(sum(Object.values(slow.originRequests))).toBeLessThan(1.1 * slow.requests);
+  expect(slow.objectCalls).toBeLessThan(1.1 * fast.objectCalls);
 });

@@ -32,6 +32,7 @@ async function start() {
         client: 30 + n,
         pin: null,
         isSafe: true,
+        isOwnError: true,
         dataCenter: `DC${n}`,
       };
       await poll(

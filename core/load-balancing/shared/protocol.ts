@@ -12,6 +12,8 @@ export const isGood = (outcome: ReportedOutcome): boolean => outcome === 'succes
 export interface SharedKeys extends AttemptKeys {
   /** Null if self-hosted. */
   readonly dataCenter: string | null;
+  /** The backend itself has responded with an error, which no network makes up. */
+  readonly isOwnError: boolean;
 }
 
 interface AboutBackend {
@@ -54,6 +56,8 @@ export interface PoolLatencies {
 export interface BackendAdvice {
   /** "POOL" or "POOL/BACKEND": all their attempts are to be reported. */
   readonly watched?: readonly string[];
+  /** The pools with slow pages, in which seconds without a response are no sign of a fault. */
+  readonly slowPools?: readonly string[];
   /** By pool. */
   readonly latencies?: ReadonlyMap<string, PoolLatencies>;
   /** Limits extra polls: none for a minute, none until the next poll, or only within the next few seconds. */

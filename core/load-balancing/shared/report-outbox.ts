@@ -43,6 +43,10 @@ export class ReportOutbox {
     return this.#watched.size > 0 && (this.#watched.has(pool) || this.#watched.has(`${pool}/${backend}`));
   }
 
+  hasSlowPages(pool: string): boolean {
+    return this.#advice.slowPools?.includes(pool) === true;
+  }
+
   slownessOf(pool: string, backend: string, nowMs: number): number {
     if (nowMs - this.#advisedAt >= LATENCY_MEMORY_MS) return 1;
     return this.#advice.latencies?.get(pool)?.slowness.get(backend) ?? 1;

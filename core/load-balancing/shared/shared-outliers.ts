@@ -37,6 +37,8 @@ export interface Watch {
   suspects: Suspect[];
   /** In the order of their arrival. */
   attempts: SharedAttempt[];
+  /** When a suspect has last served a request late; epoch ms. */
+  lateAt?: number;
 }
 
 /** So a backend that fails less than a fifth of its requests is cleared. */
@@ -44,6 +46,7 @@ const OWED_PER_FAILURE = 4;
 const OWED_MAX = 12;
 const SUSPECTS_MAX = 32;
 const SUSPECT_MS = 3_600_000;
+const SLOW_PAGES_MS = 3_600_000;
 const ATTEMPTS_MAX = 256;
 const AGE_MS_MAX = 60_000;
 /** Failures besides those of any one source: for a first ejection, and for a backend that has served nothing since one. */
@@ -70,6 +73,10 @@ export class SharedOutliers {
     const { suspects } = this.watch;
     const isComparing = suspects.some((one) => one.owed > OWED_PER_FAILURE && !isEjected(one, nowMs));
     return isComparing ? 'all' : suspects.map(({ backend }) => backend);
+  }
+
+  hasSlowPages(nowMs: number): boolean {
+    return Math.abs(nowMs - (this.watch.lateAt ?? Number.NEGATIVE_INFINITY)) < SLOW_PAGES_MS;
   }
 
   /** Clears the suspects that have left, changed or been renewed, and those that have not failed for long. */
@@ -117,6 +124,7 @@ export class SharedOutliers {
       this.#log({ backend, result, outcome, at, keys, isolate });
     }
     if (suspect === undefined) return null;
+    if (outcome === 'late') this.watch.lateAt = at;
     if (isGood(outcome)) {
       this.#forget((one) => one.backend === backend && one.at < (suspect.ejection?.until ?? 0));
       if (--suspect.owed === 0) this.#clear((one) => one === suspect);

@@ -26,11 +26,11 @@ export function isWidespread(attempts: readonly SharedAttempt[], failuresMin: nu
       const others = (among: typeof attempts) => among.filter((one) => sourceOf(one) !== source).length;
       return others(failures) >= Math.max(failuresMin, FAILURE_RATIO_MIN * others(attempts));
     });
-  // No network makes up a 500, and the visitors of a local site may all come through one data center.
+  // The visitors of a local site may all come through one data center.
   const mayBeNetwork = attempts.some((one) =>
     isSuccess(one)
       ? !failures.some(({ keys }) => keys.dataCenter === one.keys.dataCenter)
-      : one.keys.dataCenter !== null && one.outcome !== 'server-error',
+      : one.keys.dataCenter !== null && !one.keys.isOwnError,
   );
   const { clients, urls, isolates, dataCenters } = SOURCES;
   return (

@@ -13,15 +13,21 @@ import { sendTestRequest, testRequestFor } from './test-request.ts';
 const SILENCE_MS = 2_000;
 /** Losing a session is worse than waiting out a pause, such as one for garbage collection. */
 const STICKY_SILENCE_MS = 5_000;
+const SLOW_PAGES_SILENCE_MS = 10_000;
 /** Nobody has asked for test requests, so they come late and seldom. */
 const TEST_AFTER_MS = 4_000;
 const TEST_EVERY_MS = 8_000;
 /** Many requests may be waiting for the backend. */
 const JUDGE_EVERY_MS = 200;
 
-/** After how long without a response a backend of the pool may be frozen. */
-export const silenceMsOf = ({ config }: RuntimePool): number =>
-  config.affinity.type === 'none' ? SILENCE_MS : STICKY_SILENCE_MS;
+/**
+ * How long an attempt is silent before others hear of it. To an isolate with few requests, every slow page looks like
+ * silence, and each would cost calls and a probe.
+ */
+export function reportedSilenceMs({ edge }: RequestContext, { name, config }: RuntimePool): number {
+  if (edge.reports.hasSlowPages(name)) return SLOW_PAGES_SILENCE_MS;
+  return config.affinity.type === 'none' ? SILENCE_MS : STICKY_SILENCE_MS;
+}
 
 /** `silentMs`: for how long the request has waited while the backend responded to no other. */
 export function examineSilence(
@@ -36,8 +42,8 @@ export function examineSilence(
   if (affinity.type !== 'none' && silentMs < STICKY_SILENCE_MS) return;
   if (silentMs >= SILENCE_MS && events.recordOccurrence('silence', nowMs, JUDGE_EVERY_MS) > 0)
     recordSilence(ctx, pool, backend, { type: 'silence', since });
-  // To an isolate with few requests, every slow page looks like silence, and each would cost a probe.
-  if (isOnCloudflare(ctx.request) && (silentMs < SILENCE_MS || !ctx.edge.reports.mayCall(nowMs))) return;
+  const mayReport = silentMs >= reportedSilenceMs(ctx, pool) && ctx.edge.reports.mayCall(nowMs);
+  if (!mayReport && isOnCloudflare(ctx.request)) return;
   // If all backends are silent, they may just be busy, and one timeout must not decide.
   const peer = pool.backends.find(
     (other) => isInUse(ctx.snapshot, pool, other, nowMs) && !isSilent(other, nowMs),

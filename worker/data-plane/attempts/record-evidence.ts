@@ -78,18 +78,20 @@ export function recordConnectProbe(
   if (detection !== null) handleDetection(ctx, pool, detection, nowMs);
 }
 
+/** `symptom`: the status that the backend has responded with, or else what went wrong. */
 export function feedOutlierDetector(
   ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   outcome: AttemptOutcome,
-  symptom: string,
+  symptom: number | string,
   nowMs: number,
   wasSlow = false,
 ): void {
   if (outcome !== 'success' && outcome !== 'edge-error') keepSample(ctx, pool, backend);
   const requested = () => requestedOf(ctx, pool);
-  if (outcome !== 'edge-error') shareAttempt(ctx, pool, backend, wasSlow ? 'late' : outcome, requested);
+  if (outcome !== 'edge-error')
+    shareAttempt(ctx, pool, backend, wasSlow ? 'late' : outcome, requested, typeof symptom === 'number');
   const isUsable = usableIn(ctx, pool);
   for (const detection of pool.state.outliers.record(
     backend.id,

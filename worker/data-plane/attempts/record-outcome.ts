@@ -129,8 +129,8 @@ function isFromCache({ fields }: OriginHead): boolean {
   return isFromPlatformCache(fieldValue(fields, 'cf-cache-status'));
 }
 
-function describe(end: HeadEnd): string {
-  return end.type === 'responded' ? `status ${end.response.status}` : end.code;
+function describe(end: HeadEnd): number | string {
+  return end.type === 'responded' ? end.response.status : end.code;
 }
 
 function outcomeOf(end: HeadEnd): AttemptOutcome {

@@ -20,6 +20,7 @@ export function shareAttempt(
   backend: RuntimeBackend,
   outcome: ReportedOutcome,
   describe: () => Requested,
+  isOwnError = false,
 ): void {
   const { edge, snapshot, request } = ctx;
   const { name, config } = pool;
@@ -38,6 +39,7 @@ export function shareAttempt(
   const keys = () => ({
     ...keysOf(isSelfHosted ? describe() : { ...describe(), client: clientNetwork(ctx.clientIp) }),
     dataCenter,
+    isOwnError,
   });
   const subject = { version: snapshot.version, pool: name, backend: backend.id };
   if (edge.reports.addAttempt(subject, outcome, keys, edge.now())) pollSoon(ctx);

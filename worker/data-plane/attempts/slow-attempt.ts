@@ -8,7 +8,7 @@ import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts'
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { probeIsUnresponsive } from './connect-probe.ts';
-import { examineSilence, silenceMsOf } from './examine-silence.ts';
+import { examineSilence, reportedSilenceMs } from './examine-silence.ts';
 import { recordStall, requestedOf } from './record-evidence.ts';
 import { pollSoon, shareAttempt } from './share-evidence.ts';
 
@@ -99,7 +99,7 @@ export class SlowAttempt {
     const status = healthStatusOf(snapshot, pool.name, backend.id);
     const isUnhealthy = status?.state === 'unhealthy';
     if (!isUnhealthy) examineSilence(ctx, pool, backend, silentMs);
-    if (silentMs >= silenceMsOf(pool)) this.#share(escapeRoute !== null, nowMs);
+    if (silentMs >= reportedSilenceMs(ctx, pool)) this.#share(escapeRoute !== null, nowMs);
     if (escapeRoute === null) return;
     // On a quiet site, no other request would fetch the result of the scheduled probes.
     if (pool.config.health && pool.config.fallbackPool)

@@ -16,14 +16,14 @@ export function reportSuspect(
   { edge, executionCtx }: RequestContext,
   { name, config, state: { suspicions, reachability } }: RuntimePool,
   backend: string,
-  symptom: string,
+  symptom: number | string,
   isOutlier: boolean,
 ): void {
   if (!config.health || !suspicions.tryReport(backend, isOutlier, edge.now())) return;
   const vantages = vantagesOf(config.health);
   const report = async (): Promise<void> => {
     const reply = await firstReply(vantages, (vantage) =>
-      edge.healthMonitor(name, vantage).suspect(name, backend, symptom),
+      edge.healthMonitor(name, vantage).suspect(name, backend, String(symptom)),
     );
     suspicions.recordReply(backend, reply);
     // "pending" is inconclusive. The suspicion then ends with a connect probe, or expires.

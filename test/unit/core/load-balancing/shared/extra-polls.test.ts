@@ -15,6 +15,7 @@ const keys = () => ({
   client: 4,
   pin: null,
   isSafe: true,
+  isOwnError: true,
   dataCenter: null,
 });
 

@@ -76,6 +76,7 @@ function play(site: Site, seed = 1) {
       client,
       pin: null,
       isSafe: true,
+      isOwnError: outcome === 'server-error',
       dataCenter,
     };
     const isUrgent = outbox.addAttempt({ version: 1, pool: 'web', backend }, outcome, () => keys, nowMs);
