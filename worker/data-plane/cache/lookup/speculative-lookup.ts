@@ -66,7 +66,7 @@ async function lookUpSpeculatively(
     fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
     isEarly: true,
     wantLease,
-    ...(wantLease && admission),
+    ...(wantLease && { ...admission, asker: edge.newRequestId() }),
     seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
   });
   const sentAt = edge.now();
