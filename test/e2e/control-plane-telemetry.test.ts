@@ -1,11 +1,12 @@
 // The control plane's statistics, metrics, access log and alerts, as operators receive them.
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Stats } from '../../core/api/telemetry.ts';
 import { repository } from '../../local/support/repository.ts';
@@ -211,13 +212,13 @@ describe('the access log', () => {
       JSON.stringify((await read<{ config: unknown }>('/v1/config')).config),
     );
     const args = ['tools/bench/main.ts', '--config', 'config.json', '--access-log', 'access.log', '--json'];
-    const { status, stdout, stderr } = spawnSync(process.execPath, args, {
+    // This process must go on answering alerts meanwhile.
+    const { stdout } = await promisify(execFile)(process.execPath, args, {
       cwd: repository,
       env: { ...process.env, INIT_CWD: folder },
       encoding: 'utf8',
     });
     rmSync(folder, { recursive: true });
-    expect([status, status === 0 ? '' : stderr]).toEqual([0, '']);
     const { requests, unrouted, skipped } = JSON.parse(stdout);
     expect([requests + unrouted, skipped.requests]).toEqual([lines.length, 0]);
   });

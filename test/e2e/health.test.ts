@@ -44,8 +44,9 @@ let pool = '';
 let pools = 0;
 
 /** Sends all requests to a new pool with all origins, and with these settings. */
-async function serve(more: PoolDocument = {}): Promise<void> {
+async function serve(more: PoolDocument = {}, beforeFirstProbe = () => {}): Promise<void> {
   for (const origin of product.origins) origin.reset();
+  beforeFirstProbe();
   const backends = product.origins.map(({ name, url }) => ({ id: name, url }));
   pool = `pool-${++pools}`;
   await product.configure({
@@ -82,33 +83,38 @@ describe('a probe on demand', () => {
   it('reports its result for every backend, and changes nothing', async () => {
     const [a, b, c, d] = product.origins;
     const one = { url: a?.url ?? '' };
-    await serve({
-      backends: [
-        { id: 'ok', ...one },
-        { id: 'named', hostHeader: 'app.example', ...one },
-        { id: 'wordless', state: 'disabled', url: b?.url ?? '' },
-        { id: 'huge', url: c?.url ?? '' },
-        { id: 'away', url: d?.url ?? '' },
-        { id: 'closed', url: closed },
-      ],
-      health: {
-        path,
-        intervalMs,
-        rise: 1,
-        fall: 1,
-        headers: { 'X-Probe': '1' },
-        followRedirects: true,
-        expect: { body: 'Hello', header: { 'X-Kind': 'api' } },
-        monitors: [{ path: '/second', expect: {} }],
+    const scriptOrigins = () => {
+      const script = (status: number, text: string, ...lines: string[]) =>
+        [`HTTP/1.1 ${status}`, 'X-Kind: api', ...lines, '', text].join('\n');
+      a?.script({ on: '* /up', answer: script(307, '', 'Location: /up2') });
+      a?.script({ on: '* /up2', answer: script(200, 'Hello') });
+      b?.script({ on: '* /up', answer: script(200, 'Bye') });
+      c?.script({ on: '* /up', answer: script(200, ''), bodyBytes: 2 ** 30 });
+      d?.script({ on: '* /up', answer: script(302, '', `Location: ${a?.url}/up2`) });
+    };
+    await serve(
+      {
+        backends: [
+          { id: 'ok', ...one },
+          { id: 'named', hostHeader: 'app.example', ...one },
+          { id: 'wordless', state: 'disabled', url: b?.url ?? '' },
+          { id: 'huge', url: c?.url ?? '' },
+          { id: 'away', url: d?.url ?? '' },
+          { id: 'closed', url: closed },
+        ],
+        health: {
+          path,
+          intervalMs,
+          rise: 1,
+          fall: 1,
+          headers: { 'X-Probe': '1' },
+          followRedirects: true,
+          expect: { body: 'Hello', header: { 'X-Kind': 'api' } },
+          monitors: [{ path: '/second', expect: {} }],
+        },
       },
-    });
-    const script = (status: number, text: string, ...lines: string[]) =>
-      [`HTTP/1.1 ${status}`, 'X-Kind: api', ...lines, '', text].join('\n');
-    a?.script({ on: '* /up', answer: script(307, '', 'Location: /up2') });
-    a?.script({ on: '* /up2', answer: script(200, 'Hello') });
-    b?.script({ on: '* /up', answer: script(200, 'Bye') });
-    c?.script({ on: '* /up', answer: script(200, ''), bodyBytes: 2 ** 30 });
-    d?.script({ on: '* /up', answer: script(302, '', `Location: ${a?.url}/up2`) });
+      scriptOrigins,
+    );
     const version = await currentVersion();
     const before = await settled(5);
     const { status, body } = await probe();
