@@ -10,16 +10,13 @@ import type {
   PoolLatencies,
   SharedEjections,
 } from '../../core/load-balancing/shared/protocol.ts';
+import type { Members } from '../../core/load-balancing/shared/shared-evidence.ts';
 import {
   addLatencies,
   latenciesFor,
   type SharedLatencies,
 } from '../../core/load-balancing/shared/shared-latencies.ts';
-import {
-  type Members,
-  SharedOutliers,
-  type Watch,
-} from '../../core/load-balancing/shared/shared-outliers.ts';
+import { SharedOutliers, type Watch } from '../../core/load-balancing/shared/shared-outliers.ts';
 import type { SnapshotRequest } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
 
@@ -124,9 +121,10 @@ export class BackendReports {
         record.latencies = addLatencies(record.latencies, [...members.keys()], samples, continent, nowMs);
     }
     const after = new Map(outliers.ejections());
-    const begun = [...after].filter(([backend, ejection]) => before.get(backend) !== ejection);
+    const begun = [...after].filter(([backend, ejection]) => before.get(backend)?.at !== ejection.at);
     const isPublished =
-      begun.length > 0 || [...before].some(([id, { until }]) => until > nowMs && !after.has(id));
+      begun.length > 0 ||
+      [...before].some(([id, { until }]) => until > nowMs && after.get(id)?.until !== until);
     if (begun.length > 0) this.#budget.refill();
     const isDue =
       Math.abs(nowMs - record.savedAt) >= SAVE_EVERY_MS || outliers.hasSlowPages(nowMs) !== hadSlowPages;

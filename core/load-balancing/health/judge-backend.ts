@@ -47,7 +47,7 @@ export function ejectsForSilence({
 }
 
 /** Silence is judged by who responds promptly, and errors by who responds well. */
-function relevantAttempts({ backend, occasion, attempts }: Evidence): Span {
+export function relevantAttempts({ backend, occasion, attempts }: Evidence): Span {
   if (occasion.type !== 'silence') return attempts.filter(({ result }) => result !== 'stalled');
   return attempts.filter((one) =>
     one.backend === backend ? one.result === 'stalled' && one.at > occasion.since : one.result !== 'late',

@@ -2,22 +2,12 @@
 // isolates then report, and from its second failure those of its peers too. They are judged like an isolate's own
 // (judge-backend.ts), until the suspect is ejected or has served enough requests.
 import { isSuccess } from '../health/attempt-log.ts';
-import { hasSoundPeers } from '../health/compare-peers.ts';
-import { countOutcome, type Evidence, NO_COUNTS, type OutlierParameters } from '../health/evidence.ts';
-import { judgeBackend } from '../health/judge-backend.ts';
+import { farWorseSpan, hasSoundPeers } from '../health/compare-peers.ts';
+import type { Evidence, OutlierParameters } from '../health/evidence.ts';
+import { judgeBackend, relevantAttempts } from '../health/judge-backend.ts';
 import { isGood, type ReportedAttempt, type SharedEjection } from './protocol.ts';
+import { evidenceOf, type Members } from './shared-evidence.ts';
 import { isWidespread, type SharedAttempt, spreadOf } from './spread.ts';
-
-/** A backend in rotation. */
-export interface Member {
-  readonly address: string;
-  readonly isHealthy: boolean;
-  /** When it was last enabled or turned healthy; epoch ms. Earlier failures do not count. */
-  readonly renewedAt: number;
-}
-
-/** By backend id. */
-export type Members = ReadonlyMap<string, Member>;
 
 interface Suspect {
   readonly backend: string;
@@ -132,7 +122,16 @@ export class SharedOutliers {
     }
     suspect.failedAt = Math.max(suspect.failedAt, at);
     suspect.owed = Math.min(OWED_MAX, suspect.owed + OWED_PER_FAILURE);
+    if (suspect.owed > OWED_PER_FAILURE) this.#endFirstEjections(suspect.since, nowMs);
     return keys === null ? null : suspect;
+  }
+
+  /** Failures that move on to another backend are probably a rolling deploy, so the earlier one is tried again. */
+  #endFirstEjections(beforeMs: number, nowMs: number): void {
+    for (const one of this.watch.suspects) {
+      if (one.ejections === 1 && one.ejection && one.ejection.at < beforeMs && isEjected(one, nowMs))
+        one.ejection = { ...one.ejection, until: nowMs };
+    }
   }
 
   /** In a large pool, the peers' attempts must not displace those of the suspects. */
@@ -154,18 +153,14 @@ export class SharedOutliers {
     if (evidence.occasion.type === 'local-error' && nowMs - suspect.since < RESTART_MS) return;
     const verdict = judgeBackend(evidence, parameters);
     if (verdict === null || verdict.action === 'spare') return;
-    // A peer whose latest failure is not in the log would pass for idle.
-    const peers = new Set(evidence.peers);
-    for (const { backend, failedAt } of suspects)
-      if (!attempts.some((one) => one.backend === backend && isSuccess(one) && one.at >= failedAt))
-        peers.delete(backend);
     // If nothing that is in use does better, the pool may be overloaded, and needs all its backends.
-    if (!hasSoundPeers({ ...evidence, peers }, recent[0]?.at ?? nowMs))
+    if (!hasBetterPeers(evidence, suspects, recent[0]?.at ?? nowMs))
       this.#clear((one) => isEjected(one, nowMs));
     else if (verdict.action === 'eject') {
       const until =
         nowMs + Math.min(parameters.baseEjectionMs * ++suspect.ejections, parameters.maxEjectionMs);
-      suspect.ejection = { cause: verdict.cause, at: nowMs, until, evidence: spreadOf(own) };
+      const cause = own.at(-1)?.result === 'stalled' ? 'unresponsive' : verdict.cause;
+      suspect.ejection = { cause, at: nowMs, until, evidence: spreadOf(own) };
     }
   }
 
@@ -181,35 +176,13 @@ export class SharedOutliers {
   }
 }
 
-function evidenceOf(
-  backend: string,
-  attempts: readonly SharedAttempt[],
-  members: Members,
-  ejected: readonly string[],
-  nowMs: number,
-): Evidence {
-  const tally = { ...NO_COUNTS };
-  let [type, since]: [Evidence['occasion']['type'], number] = ['silence', 0];
-  for (const { outcome, at } of attempts.filter((one) => one.backend === backend)) {
-    if (outcome === 'success' || outcome === 'late') since = Math.max(since, at);
-    else type = outcome === 'stalled' ? 'silence' : outcome;
-    if (outcome !== 'stalled') countOutcome(tally, outcome === 'late' ? 'success' : outcome);
-  }
-  const successes = attempts.filter(isSuccess);
-  const served = (key: 'endpoint' | 'client' | 'pin') => successes.flatMap(({ keys }) => keys[key] ?? []);
-  const isPeer = (id: string) => id !== backend && members.get(id)?.isHealthy && !ejected.includes(id);
-  return {
-    backend,
-    occasion: type === 'silence' ? { type, since } : { type },
-    tally,
-    attempts,
-    served: { endpoint: served('endpoint'), client: served('client'), pin: served('pin') },
-    peers: new Set([...members.keys()].filter(isPeer)),
-    poolSize: members.size,
-    ejected: ejected.length,
-    // The strictest case: the last backend stays, and a few broken URLs prove nothing.
-    hasFallback: false,
-    probes: 'pass',
-    nowMs,
-  };
+/** True if the peers do well or are idle, or fail far less often, as when some URLs are broken everywhere. */
+function hasBetterPeers(evidence: Evidence, suspects: readonly Suspect[], sinceMs: number): boolean {
+  const attempts = relevantAttempts(evidence);
+  if (farWorseSpan({ ...evidence, attempts }, 0) !== null) return true;
+  // A peer whose latest failure is not in the log would pass for idle.
+  const peers = new Set(evidence.peers);
+  for (const { backend: id, failedAt } of suspects)
+    if (!attempts.some((one) => one.backend === id && isSuccess(one) && one.at >= failedAt)) peers.delete(id);
+  return hasSoundPeers({ ...evidence, peers }, sinceMs);
 }

@@ -24,6 +24,8 @@ interface Site {
   readonly backends?: string;
   readonly isolateRequests?: number;
   readonly requests?: number;
+  /** The URLs differ only in an id. */
+  readonly hasOneEndpoint?: boolean;
   readonly gapMs?: number;
   readonly outlier?: object;
   /** Isolates make no regular polls, so they do not know what is watched. */
@@ -70,8 +72,8 @@ function play(site: Site, seed = 1) {
     const outcome = site.fails(visit) ? as : 'success';
     if (!isGood(outcome)) seen.failed++;
     const keys = {
-      path: url,
-      endpoint: 1_000 + url,
+      path: site.hasOneEndpoint ? 0 : url,
+      endpoint: site.hasOneEndpoint ? -1 : 1_000 + url,
       request: 2_000 + url,
       client,
       pin: null,
@@ -103,8 +105,27 @@ describe.each([1, 5])('with isolates that serve %i requests', (isolateRequests) 
 
   it.each<[string, Site, string]>([
     ['two of four', { backends: 'abcd', fails: ({ backend }) => backend < 'c' }, 'ab'],
+    [
+      'one beside URLs that fail everywhere',
+      {
+        fails: (visit) => isA(visit) || visit.url < 2,
+        shape: ({ chance }) => (chance < 0.25 ? { url: Math.floor(8 * chance) } : {}),
+        requests: 150,
+      },
+      'a',
+    ],
     ['one of 26', { backends: 'abcdefghijklmnopqrstuvwxyz', fails: isA, requests: 600 }, 'a'],
     ['one that fails every other request', { fails: (visit) => isA(visit) && visit.chance < 0.5 }, 'a'],
+    [
+      'a primary with one endpoint',
+      { fails: isA, shape: () => ({ backend: 'a' }), hasOneEndpoint: true },
+      'a',
+    ],
+    [
+      'a primary that hangs',
+      { fails: isA, shape: () => ({ backend: 'a' }), as: 'stalled', requests: 15 },
+      'a',
+    ],
     ['a primary beside an idle standby', { fails: isA, shape: () => ({ backend: 'a' }) }, 'a'],
     [
       'at a request every five minutes',
@@ -132,6 +153,11 @@ describe.each([1, 5])('with isolates that serve %i requests', (isolateRequests) 
   });
 
   it.each<[string, Site]>([
+    ['if all hang', { fails: () => true, as: 'stalled' }],
+    [
+      'for a pause of a primary',
+      { fails: ({ second }) => second < 5, shape: () => ({ backend: 'a' }), as: 'stalled', gapMs: 50 },
+    ],
     ['in a total outage', { fails: () => true, as: 'gateway-error' }],
     ['if all fail a third of their requests', { fails: ({ chance }) => chance < 0.33 }],
     ['for rare errors', { fails: (visit) => isA(visit) && visit.chance < 0.03, requests: 3_000 }],
@@ -156,6 +182,16 @@ it('ends an ejection when the other backends fail too', () => {
   const outlier = { baseEjectionMs: 3_600_000, maxEjectionMs: 3_600_000 };
   expect(play({ fails: isA, outlier }).out).toEqual(['a']);
   expect(play({ fails: (visit) => isA(visit) || visit.second > 100, outlier }).out).toEqual([]);
+});
+
+it('follows a rolling deploy', () => {
+  const outlier = { baseEjectionMs: 3_600_000, maxEjectionMs: 3_600_000 };
+  const fails = ({ backend, second }: Visit) => backend === 'abc'[Math.floor(second / 50)];
+  expect([50, 100, 150].map((requests) => play({ fails, outlier, requests }).out.join())).toEqual([
+    'a',
+    'b',
+    'c',
+  ]);
 });
 
 it('does not hold its old failures against a backend that has recovered', () => {
