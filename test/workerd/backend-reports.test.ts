@@ -1,6 +1,7 @@
 // What the Directory makes of the isolates' reports about backends, while it hibernates between them.
 import { evictDurableObject, runInDurableObject } from 'cloudflare:test';
 import { expect, it } from 'vitest';
+import { CREDIT_MAX } from '../../core/load-balancing/shared/poll-budget.ts';
 import type { BackendReport } from '../../core/load-balancing/shared/protocol.ts';
 import { directoryStub, freshDirectory, KNOWS_NOTHING, replace, versionAfter, web } from './stubs.ts';
 
@@ -89,4 +90,13 @@ it('tells a new isolate which backend is slow, without a new health epoch', asyn
   const reply = await read();
   expect(reply.advice?.latencies?.get('web')?.slowness.get('a')).toBeCloseTo(10, 0);
   expect(reply.healthEpoch).toBe(healthEpoch);
+});
+
+it('stops inviting extra polls once they have spent its budget', async () => {
+  const { directory, current, read } = await start();
+  expect((await read()).advice).toBeUndefined();
+  const report = { isolate: 0, attempts: [], latencies: [], isExtra: true };
+  const poll = () => directory.snapshot({ ...KNOWS_NOTHING, version: current, report });
+  await Promise.all(Array.from({ length: 1.5 * CREDIT_MAX }, poll));
+  expect(['pause', 'none']).toContain((await read()).advice?.extraPolls);
 });
