@@ -33,7 +33,7 @@ export const peakEwma: BalancerFactory = (backends, _parameters, random) => {
    */
   const sharedRatio = (other: number, one: number, pool: PoolView): number => {
     const ratio = slownessOf(other, pool) / slownessOf(one, pool);
-    const ignored = Math.max(IGNORED_MIN, (SLOWNESS_MIN * Math.min(ratio, 1 / ratio)) ** 2);
+    const ignored = Math.max(IGNORED_MIN, (SLOWNESS_MIN * Math.min(ratio, 1 / ratio)) ** 4);
     return ignored >= 1 || random.next() < ignored ? 1 : ratio;
   };
 

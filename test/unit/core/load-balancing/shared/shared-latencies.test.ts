@@ -51,9 +51,9 @@ it.each([
   [{ a: 1_000, b: 100, c: 100 }, 0.01, 0.03],
   [{ a: 100_000, b: 100, c: 100 }, 0.01, 0.03],
   [{ a: 100, b: 1_000, c: 1_000 }, 0.6, 0.67],
-  [{ a: 120, b: 100 }, 0.47, 0.53],
-  [{ a: 150, b: 100 }, 0.3, 0.4],
-  [{ a: 200, b: 100 }, 0.15, 0.25],
+  [{ a: 240, b: 100 }, 0.47, 0.53],
+  [{ a: 300, b: 100 }, 0.2, 0.3],
+  [{ a: 400, b: 100 }, 0.05, 0.12],
 ])('gives the first of %o a share from %d to %d', (ms, least, most) => {
   expect(shareOfA(ms)).toBeGreaterThan(least);
   expect(shareOfA(ms)).toBeLessThan(most);
@@ -79,6 +79,20 @@ it('follows a recovery, asks for what is not measured, and forgets', () => {
     unmeasured: ['b', 'c'],
   });
   expect(latenciesFor(slow, undefined, 300_000)).toBeNull();
+});
+
+it('ignores a queue that has only just formed, or has just drained', () => {
+  const slowAfter = (before: number, lately: number) => {
+    let known: SharedLatencies = new Map();
+    for (let second = 1; second <= 60; second++)
+      known = reported({ a: second > 57 ? lately : before, b: 100 }, 1_000 * second, known);
+    return latenciesFor(known, undefined, 60_000)?.slowness.has('a');
+  };
+  expect([slowAfter(100, 1_000), slowAfter(1_000, 100), slowAfter(1_000, 1_000)]).toEqual([
+    false,
+    false,
+    true,
+  ]);
 });
 
 it('tells a continent its own latencies, if it has measured every backend', () => {
