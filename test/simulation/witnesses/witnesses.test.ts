@@ -26,7 +26,12 @@ it('keeps every confirmed change, repairs every copy and then goes idle', async 
 });
 
 it.each([
-  ['recovery from one witness', RULES, 'replies.includes(null)', 'replies.every((one) => one === null)'],
+  [
+    'recovery from one witness',
+    RULES,
+    '&& replies.includes(null)',
+    '&& replies.every((one) => one === null)',
+  ],
   ['the first copy wins', RULES, 'best === null || isNewer(position, best.position)', 'best === null'],
   [
     'a witness accepts anything',
