@@ -100,6 +100,9 @@ export function isInUse(
   );
 }
 
+/** Longer than a retest takes to come. */
+const JUST_SERVED_MS = 2_000;
+
 /**
  * Since when the backend has been down, by this isolate's connections or by its health status; epoch ms. Returns `nowMs`
  * if it is up, and −Infinity if it is out for a reason that no restart ends.
@@ -117,7 +120,10 @@ export function downSince(
   if (status?.state === 'unhealthy')
     // In panic mode, a backend may serve for long while it fails its health check.
     return Math.min(Math.max(status.since, state.lastResponseAt), refusingSince ?? nowMs);
-  const isUp = isInUse(snapshot, pool, backend, nowMs) && holdOf(config)?.reason !== 'omitted';
+  // One waiting request may find it back before its ejection has ended, and the others must not give up then.
+  const hasJustServed = state.lastStatus < 500 && nowMs - state.lastResponseAt < JUST_SERVED_MS;
+  const isUp =
+    (hasJustServed || isInUse(snapshot, pool, backend, nowMs)) && holdOf(config)?.reason !== 'omitted';
   return refusingSince ?? (isUp ? nowMs : Number.NEGATIVE_INFINITY);
 }
 

@@ -81,6 +81,23 @@ function edgeOf(pool: PoolDocument, { region = null as string | null, at = 1_000
   };
 }
 
+it.each([
+  [200, 0, true],
+  [200, 60_000, false],
+  [500, 0, false],
+])(
+  'an ejected backend that has answered %i, %i ms ago, is worth waiting for: %s',
+  (lastStatus, agoMs, isUp) => {
+    const { poolNow, snapshotNow, clock } = edgeOf({ backends: [backend('a')] });
+    const pool = poolNow();
+    pool.state.outliers.eject('a', clock.at);
+    for (const { state } of pool.backends)
+      Object.assign(state, { lastStatus, lastResponseAt: clock.at - agoMs });
+    const since = pool.backends.map((one) => downSince(snapshotNow(), pool, one, clock.at));
+    expect(since).toEqual([isUp ? clock.at : Number.NEGATIVE_INFINITY]);
+  },
+);
+
 describe('a shared ejection', () => {
   const pool = { backends: [backend('a'), backend('b', { priority: 1 })], health, panic: { threshold: 0 } };
 
