@@ -2,6 +2,7 @@
 // ejections and latencies that follow. A pool has a row only while it has a suspect or slow pages, or uses `peak-ewma`.
 import type { Pool } from '../../core/config/schema/schema.ts';
 import { initialHealthOf } from '../../core/discovery/discovered-backends.ts';
+import { getOwn } from '../../core/get-own.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
 import { PollBudget, type PollCredit } from '../../core/load-balancing/shared/poll-budget.ts';
 import type {
@@ -139,7 +140,7 @@ export class BackendReports {
   /** A configuration that this release cannot use must not fail the polls of isolates that already have it. */
   #definitionOf(name: string): Pool | undefined {
     try {
-      return own(this.#state.config.get().config.pools, name);
+      return getOwn(this.#state.config.get().config.pools, name);
     } catch {
       return undefined;
     }
@@ -149,9 +150,9 @@ export class BackendReports {
     const { versions, healthStatuses } = this.#state;
     const asOf = `${versions.current().version} ${healthStatuses.epoch()}`;
     if (record.members?.asOf === asOf) return record.members.members;
-    const [statuses, enabledAt] = [own(healthStatuses.all(), name) ?? {}, healthStatuses.enabledAt()];
+    const [statuses, enabledAt] = [getOwn(healthStatuses.all(), name) ?? {}, healthStatuses.enabledAt()];
     const entries = pool?.backends.filter(isInRotation).map((backend) => {
-      const status = own(statuses, backend.id);
+      const status = getOwn(statuses, backend.id);
       const state = status?.state ?? (pool.health && initialHealthOf(backend, pool.health));
       const renewedAt = Math.max(
         status?.state === 'healthy' ? status.since : 0,
@@ -183,7 +184,3 @@ export class BackendReports {
     this.#state.ctx.storage.sql.exec('DELETE FROM reports WHERE pool = ?', name);
   }
 }
-
-/** Names are free text, so only own properties count. */
-const own = <T>(record: Readonly<Record<string, T>>, name: string): T | undefined =>
-  Object.hasOwn(record, name) ? record[name] : undefined;

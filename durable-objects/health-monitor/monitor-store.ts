@@ -21,8 +21,6 @@ type Entry = readonly [id: string, backend: ProbedBackend];
 
 export class MonitorStore {
   readonly #sql: SqlStorage;
-  /** The content of each row, to write only rows that have changed. */
-  #written: (readonly Entry[])[] = [];
   #state = EMPTY_STATE;
 
   constructor(sql: SqlStorage) {
@@ -60,7 +58,7 @@ export class MonitorStore {
     for (let index = 0; ; index++) {
       const row = this.#read(rowName(index)) as MonitorState | null;
       if (row === null) {
-        this.#remember(state);
+        this.#state = state;
         return state;
       }
       state = { epoch: Math.max(state.epoch, row.epoch), backends: { ...state.backends, ...row.backends } };
@@ -74,20 +72,15 @@ export class MonitorStore {
 
   /** Writes only the rows that have changed. O(n). */
   writeState(state: MonitorState): void {
-    const rows = rowsOf(state);
+    const [written, rows] = [rowsOf(this.#state), rowsOf(state)];
     rows.forEach((row, index) => {
       // The first row also has the epoch.
-      if (areSame(this.#written[index], row) && (index > 0 || state.epoch === this.#state.epoch)) return;
+      if (areSame(written[index], row) && (index > 0 || state.epoch === this.#state.epoch)) return;
       this.#write(rowName(index), { epoch: state.epoch, backends: Object.fromEntries(row) });
     });
-    for (let index = rows.length; index < this.#written.length; index++) {
+    for (let index = rows.length; index < written.length; index++) {
       this.#sql.exec('DELETE FROM monitor WHERE name = ?', rowName(index));
     }
-    this.#remember(state);
-  }
-
-  #remember(state: MonitorState): void {
-    this.#written = rowsOf(state);
     this.#state = state;
   }
 

@@ -1,6 +1,7 @@
 // What a health monitor remembers about a pool's backends between probes (health, next probe time, what it has yet to
 // report to the Directory), and the pure functions by which probe results and new pool definitions change it.
 import type { Pool } from '../../core/config/schema/schema.ts';
+import { getOwn } from '../../core/get-own.ts';
 import { MISSING_STATUSES } from '../../core/http/missing-statuses.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
 import type { BackendHealth, Cadence } from '../../core/load-balancing/health/health.ts';
@@ -320,8 +321,4 @@ function withoutSuspicion({ suspectedUntil: _, ...known }: ProbedBackend): Probe
 
 function withBackend(state: MonitorState, epoch: number, id: string, backend: ProbedBackend): MonitorState {
   return { epoch, backends: { ...state.backends, [id]: backend } };
-}
-
-function getOwn<T>(record: Readonly<Record<string, T>>, key: string): T | undefined {
-  return Object.hasOwn(record, key) ? record[key] : undefined;
 }

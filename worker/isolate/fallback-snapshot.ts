@@ -87,7 +87,7 @@ async function withMonitorsLists(sources: FallbackSources, snapshot: EdgeSnapsho
   return { ...snapshot, members, config: withDiscoveredBackends(config, members) };
 }
 
-/** Nor do they keep health statuses, without which an unhealthy auth service could admit clients. */
+/** Witnesses keep no health statuses, without which an unhealthy auth service could admit clients. */
 async function monitorsHealth(
   sources: FallbackSources,
   { config, health: known }: EdgeSnapshot,

@@ -1,6 +1,7 @@
 // Estimates distances between named locations, so that a pool with `preferRegion` can try its nearest backends first.
 // Regions (those of Durable Objects) are as far apart as their centres, continents (two letters) as their nearest
 // regions. Other names are either equal or unrelated.
+import { getOwn } from '../../get-own.ts';
 
 /** Degrees north and east of where most users and data centres of a region are, not of its geographical middle. */
 const CENTRES: Readonly<Record<string, readonly [north: number, east: number]>> = {
@@ -46,7 +47,7 @@ export function regionDistanceKm(one: string, other: string): number {
  */
 export function regionAt(continent: string, north: number, east: number): string | null {
   const name = continent.toLowerCase();
-  const regions = ownOf(CONTINENTS, name);
+  const regions = getOwn(CONTINENTS, name);
   if (!regions) return null;
   if (!Number.isFinite(north) || !Number.isFinite(east)) return name;
   let nearest = name;
@@ -60,11 +61,7 @@ export function regionAt(continent: string, north: number, east: number): string
 
 /** Oceania, as a continent, has the same name as its only region. */
 function regionsOf(name: string): readonly string[] {
-  return ownOf(CENTRES, name) ? [name] : (ownOf(CONTINENTS, name) ?? []);
-}
-
-function ownOf<T>(table: Readonly<Record<string, T>>, name: string): T | undefined {
-  return Object.hasOwn(table, name) ? table[name] : undefined;
+  return getOwn(CENTRES, name) ? [name] : (getOwn(CONTINENTS, name) ?? []);
 }
 
 type Coordinates = readonly [north: number, east: number];

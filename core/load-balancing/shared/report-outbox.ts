@@ -111,7 +111,7 @@ export class ReportOutbox {
     this.#watched = new Set(advice.watched);
   }
 
-  /** False while the Directory hears enough, or has long heard of failures that are no backend's own. */
+  /** False while the Directory forbids extra polls, because it is busy or their budget is spent. */
   mayCall(nowMs: number): boolean {
     const adviceAgeMs = nowMs - this.#advisedAt;
     const { extraPolls } = this.#advice;

@@ -31,7 +31,7 @@ export interface Watch {
   lateAt?: number;
 }
 
-/** So a backend that fails less than a fifth of its requests is cleared. */
+/** A backend that fails less than a fifth of its requests is cleared. */
 const OWED_PER_FAILURE = 4;
 const OWED_MAX = 12;
 const SUSPECTS_MAX = 32;

@@ -18,18 +18,21 @@ const SOURCES = {
 /** Stray errors of others must not turn one source's failures into the backend's. */
 const FAILURE_RATIO_MIN = 0.2;
 
-/** True if `failuresMin` of one backend's `attempts` have failed, whichever source is left out. O(attempts²). */
+/** True if `failuresMin` of one backend's `attempts` have failed, whichever source is left out. O(attempts). */
 export function isWidespread(attempts: readonly SharedAttempt[], failuresMin: number): boolean {
   const failures = attempts.filter((one) => !isSuccess(one));
-  const holdsWithoutAny = (sourceOf: (attempt: SharedAttempt) => unknown) =>
-    [...new Set(failures.map(sourceOf))].every((source) => {
-      const others = (among: typeof attempts) => among.filter((one) => sourceOf(one) !== source).length;
-      return others(failures) >= Math.max(failuresMin, FAILURE_RATIO_MIN * others(attempts));
+  const holdsWithoutAny = (sourceOf: (attempt: SharedAttempt) => unknown) => {
+    const sent = countsOf(attempts.map(sourceOf));
+    return [...countsOf(failures.map(sourceOf))].every(([source, failed]) => {
+      const others = attempts.length - (sent.get(source) ?? 0);
+      return failures.length - failed >= Math.max(failuresMin, FAILURE_RATIO_MIN * others);
     });
+  };
+  const failingCenters = new Set(failures.map(SOURCES.dataCenters));
   // The visitors of a local site may all come through one data center.
   const mayBeNetwork = attempts.some((one) =>
     isSuccess(one)
-      ? !failures.some(({ keys }) => keys.dataCenter === one.keys.dataCenter)
+      ? !failingCenters.has(one.keys.dataCenter)
       : one.keys.dataCenter !== null && !one.keys.isOwnError,
   );
   const { clients, urls, isolates, dataCenters } = SOURCES;
@@ -38,6 +41,12 @@ export function isWidespread(attempts: readonly SharedAttempt[], failuresMin: nu
     [clients, urls, isolates].every(holdsWithoutAny) &&
     (!mayBeNetwork || holdsWithoutAny(dataCenters))
   );
+}
+
+function countsOf<T>(values: readonly T[]): Map<T, number> {
+  const counts = new Map<T, number>();
+  for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
+  return counts;
 }
 
 export function spreadOf(attempts: readonly SharedAttempt[]): SharedEjection['evidence'] {

@@ -22,9 +22,7 @@ export function acquirePermit(
   nowMs: number,
 ): PermitResult {
   const choice = chooseBackend(ctx, pool, avoided, nowMs, ctx.state.record);
-  return choice.type === 'backend'
-    ? { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) }
-    : choice;
+  return choice.type === 'backend' ? permitFor(ctx, choice, nowMs) : choice;
 }
 
 /** Returns null if no backend may be tried. */
@@ -54,7 +52,7 @@ export function acquirePermitAfterRefusal(
 ): Permit | null {
   const choice = chooseBackend(ctx, pool, tried, nowMs, ctx.state.record, true);
   if (choice.type !== 'backend' || choice.panic !== null) return null;
-  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) };
+  return permitFor(ctx, choice, nowMs);
 }
 
 /** Acquires a permit for a hedge, at a backend that has not been tried. `isAllowed` is called only if there is one. */
@@ -74,5 +72,9 @@ export function acquireAlternativePermit(
     record?.hedgeHeldBack(hasBackend ? 'budget' : 'no-backend');
     return null;
   }
+  return permitFor(ctx, choice, nowMs);
+}
+
+function permitFor(ctx: RequestContext, choice: Extract<Choice, { type: 'backend' }>, nowMs: number): Permit {
   return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) };
 }
