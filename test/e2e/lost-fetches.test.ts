@@ -146,6 +146,14 @@ describe.concurrent('when the request that runs a shared fetch is cancelled', ()
     expect([headers?.['x-reader'], headers?.cookie]).toEqual(['one', undefined]);
   });
 
+  it('the rest is fetched in the coding of the start, although the reader accepts others', async () => {
+    const { url, results } = await abandoned(SIZED, START);
+    (await url.respond(1, SIZED, WHOLE)).end();
+    expect(await results()).toEqual([complete(WHOLE)]);
+    const accepted = url.fetches.map(({ headers }) => headers['accept-encoding']);
+    expect(accepted).toEqual([expect.stringContaining('gzip'), 'identity']);
+  });
+
   it('a reader of a range gets the rest of it', async () => {
     const url = resource();
     const first = url.download();

@@ -116,6 +116,21 @@ describe('a large file', () => {
     await read(file);
   });
 
+  it.each([
+    ['encoding', 'gzip', 'gzip, br', 'gzip'],
+    ['language', 'en-GB, de', 'en', 'en'],
+    ['language', 'en, de', 'de, en', 'en'],
+  ])('keeps the %s that "%s" has selected for a viewer with "%s"', async (kind, first, later, stated) => {
+    const name = `accept-${kind}`;
+    const file = origin.add(LARGE, { vary: name, [`content-${kind}`]: stated });
+    file.deviate = (headers) => (headers[name] === first ? undefined : { headers: { etag: '"other"' } });
+    await read(file, [0, 9], {}, { [name]: first });
+    const probe = () =>
+      get(file, { [name]: first, range: 'bytes=0-9', 'cache-control': 'only-if-cached' }, { edge: 1 });
+    await waitUntil(async () => (await probe()).status === 206);
+    expect(await read(file, [0, LARGE - 2], { edge: 1 }, { [name]: later })).toContain('; hit');
+  });
+
   it('passes several ranges through', async () => {
     const file = origin.add(SMALL);
     await fill(file);

@@ -11,6 +11,7 @@ import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import type { SlicedBody, StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
+import { ACCEPT_ENCODING, fieldsToSelect } from '../variants.ts';
 import { withoutRange } from './range-fill.ts';
 import { isIdentityRefusal } from './revalidation.ts';
 import { decideStorable, type Exchange, type ReceivedResponse, type Storable } from './storable.ts';
@@ -102,7 +103,7 @@ export function asWhole(exchange: Exchange, wholeBytes: number): Exchange {
 /** The request headers for a range of the head's version. `fields` has no range and no conditions. */
 export function fieldsForRange(fields: Fields, head: SlicedResponse, { first, last }: ByteRange): Fields {
   return [
-    ...fields,
+    ...fieldsToSelect(head, fields),
     ['range', `bytes=${first}-${last}`],
     ['if-range', fieldValue(head.fields, 'etag') ?? ''],
   ];
@@ -155,8 +156,9 @@ export function classifyRange(
   const expected = { ...whole, response: head, requestedAt: head.requestedAt, receivedAt: head.receivedAt };
   if (isPersonal(decision) && !isPersonal(decideStorable(expected, policy))) return 'unconfirmed';
   if (decision.type === 'not-stored') return 'own';
-  const variesByMore = decision.stored.vary.some(([name]) => !head.vary.some(([known]) => known === name));
-  return variesByMore ? 'changed' : 'shared';
+  // The coding is the head's, whichever Accept-Encoding that was fetched with.
+  const known = [ACCEPT_ENCODING, ...head.vary.map(([name]) => name)];
+  return decision.stored.vary.every(([name]) => known.includes(name)) ? 'shared' : 'changed';
 }
 
 /** With these an origin turns a client away, or sends it to a login. */

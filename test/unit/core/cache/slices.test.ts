@@ -127,6 +127,7 @@ describe('the response to a request for a slice', () => {
     ['with a contradictory length', exchange(206, { 'content-length': '11' }), 'changed'],
     ['marked private', exchange(206, { 'cache-control': 'private' }), 'unconfirmed'],
     ['with a new Vary', exchange(206, { vary: 'cookie' }), 'changed'],
+    ['that varies by its coding', exchange(206, { vary: 'accept-encoding' }), 'shared'],
     ['for Authorization', exchange(206, {}, { authorization: 'Bearer a' }), 'own'],
     ['with the range and status 200', exchange(200), 'shared'],
     ['with the whole file', exchange(200, { 'content-range': undefined, 'content-length': '100' }), 'shared'],

@@ -5,6 +5,7 @@ import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { freshen } from '../../../../core/cache/storing/revalidation.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { decideStorableOver } from '../../../../core/cache/storing/supersede.ts';
+import { fieldsToSelect } from '../../../../core/cache/variants.ts';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
@@ -143,4 +144,13 @@ describe('cache.ignoreVary', () => {
     const paths = parsed.ok ? warningsAbout(parsed).map(({ path }) => path) : [];
     expect(paths.filter((path) => path.includes('ignoreVary'))).toEqual(['routes[0].cache.ignoreVary[1]']);
   });
+});
+
+it.each<[Fields, Fields]>([
+  [[], []],
+  [[['accept-language', 'en-GB']], [['accept-language', 'en-gb']]],
+])('asks for more of a body that %j has selected, although its fetcher is unknown', (first, expected) => {
+  const { stored } = storable(first, [['vary', 'Accept-Language']]);
+  const later: Fields = [['accept-language', 'en'], ...accepting('br'), ['x-other', '1']];
+  expect(fieldsToSelect(stored, later)).toEqual([['x-other', '1'], ...expected, ...accepting('identity')]);
 });

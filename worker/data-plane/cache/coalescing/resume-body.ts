@@ -9,6 +9,7 @@ import { fallbackOf, withFallback } from '../../../../core/cache/fallback.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { fieldsToRefresh } from '../../../../core/cache/storing/revalidation.ts';
 import { decideStorable, type ReceivedResponse } from '../../../../core/cache/storing/storable.ts';
+import { fieldsToSelect } from '../../../../core/cache/variants.ts';
 import { isEventStream } from '../../../../core/http/event-stream.ts';
 import { type Fields, fieldValue } from '../../../../core/http/fields.ts';
 import { IDLE_MS_DEFAULT, idleLimitMs } from '../../../../core/idle-limit.ts';
@@ -112,11 +113,14 @@ const OWN_CLIENT: Audience = { edit: (fields) => fields, accepts: () => true };
 /** The rest must come from the pool that sent the beginning. */
 interface Head extends ReceivedResponse {
   readonly fallback: string | null;
+  /** Makes the client's headers select this variant. */
+  select(fields: Fields): Fields;
 }
 
 function headOf(ctx: RequestContext, sent: Sent): Head {
-  if ('pool' in sent) return { ...sent.response, fallback: ctx.fallbackNameOf(sent.pool) };
-  return { ...sent, fallback: fallbackOf(sent) };
+  if ('pool' in sent)
+    return { ...sent.response, fallback: ctx.fallbackNameOf(sent.pool), select: (own) => own };
+  return { ...sent, fallback: fallbackOf(sent), select: (own) => fieldsToSelect(sent, own) };
 }
 
 function idleMsOf({ snapshot, route }: RequestContext): number {
@@ -133,7 +137,12 @@ async function fromShard(
 ): Promise<ResumedBody | null> {
   if (shared.end !== 'whole') return null;
   const keyParts = withFallback(ctx.keyPartsBy(ctx.fields), sent.fallback);
-  const lookup = await lookUp(ctx, { level: 'linearizable', fallback: null, keyParts });
+  const lookup = await lookUp(ctx, {
+    level: 'linearizable',
+    fallback: null,
+    keyParts,
+    fields: sent.select(ctx.fields),
+  });
   if (lookup.type !== 'decision') return null;
   const stored = lookup.meta === null ? null : readStored(lookup.meta);
   const body = lookup.body instanceof Uint8Array ? new Response(lookup.body).body : lookup.body;
@@ -160,7 +169,7 @@ async function fromOrigin(
   { edit, accepts } = OWN_CLIENT,
 ): Promise<ResumedBody | null> {
   const background = ctx.forCache(edit);
-  const fields = sent.status === 206 ? edit(withoutConditions(ctx.fields)) : background.fields;
+  const fields = sent.select(sent.status === 206 ? edit(withoutConditions(ctx.fields)) : background.fields);
   const origin = await fetchOrigin(background, await selectPool(background), fields);
   if (origin.type === 'failed') return null;
   const { response, first, pool, done } = origin;
