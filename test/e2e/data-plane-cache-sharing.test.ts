@@ -103,6 +103,21 @@ describe('a write on a route without caching', () => {
     expect(await save(response(200, 'nothing changed'))).toBe('old');
     expect(await save(scriptFor(page.path))).toBe('new');
   });
+
+  it.each([
+    ['/admin/login', 'old'],
+    ['/admin/comment', 'new'],
+  ])('to %s that sets a cookie redirects to the %s page', async (path, expected) => {
+    const page = site.page('plain');
+    page.serve(response(200, 'old', FRESH));
+    await page.store();
+    page.serve(response(200, 'new', FRESH));
+    site
+      .origin()
+      .script({ on: `POST ${path}`, answer: response(302, '', `Location: ${page.path}`, 'Set-Cookie: a=1') });
+    const { status } = await requestEdge(site.product.url, 'plain.test', { method: 'POST', path });
+    expect([status, (await page.get()).body]).toEqual([302, expected]);
+  });
 });
 
 // These replace the routes, so they come last.

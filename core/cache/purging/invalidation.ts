@@ -19,6 +19,9 @@ const CACHE_COMMANDS = new Set(['PURGE', 'BAN', 'REFRESH']);
 /** Location and Content-Location have one line each. An honest response does not have many more. */
 const REFERENCES_MAX = 8;
 
+/** The last segment of the paths at which common frameworks sign users in and out. */
+const SIGN_IN_PATH = /\/(?:(?:wp-)?(?:log|sign)[-_]?(?:in|out)(?:post)?|session)(?:\.\w+)?\/?$/i;
+
 /** True if the response may invalidate something: a method not known to be safe may have changed anything. */
 export function mayInvalidate(method: string): boolean {
   return !isSafe(method) && !CACHE_COMMANDS.has(method);
@@ -30,6 +33,9 @@ export function urlsToInvalidate({ target, method, status, fields }: UnsafeExcha
   // "A non-error response is one with a 2xx (Successful) or 3xx (Redirection) status code."
   if (status < 200 || status > 399) return [];
   const urls = new Set([target.canonicalUrl]);
+  // A sign-in changes its client, and not the page that it leads to. A cookie alone does not tell it from a comment.
+  if (status >= 300 && SIGN_IN_PATH.test(target.path) && fieldLines(fields, 'set-cookie').length > 0)
+    return [...urls];
   const references = [...fieldLines(fields, 'location'), ...fieldLines(fields, 'content-location')];
   for (const reference of references.slice(0, REFERENCES_MAX)) {
     const resolved = resolveReference(target, reference);

@@ -48,6 +48,23 @@ describe('urlsToInvalidate', () => {
     expect(invalidated(fields)).toEqual([OWN, 'http://h:81/x', 'http://h:81/y']);
   });
 
+  it.each<[path: string, status: number, header: string, isPurged: boolean]>([
+    ['/accounts/login/?next=/', 302, 'set-cookie', false],
+    ['/wp-login.php', 302, 'set-cookie', false],
+    ['/users/sign_out', 303, 'set-cookie', false],
+    ['/customer/account/loginPost/', 302, 'set-cookie', false],
+    ['/session', 302, 'set-cookie', false],
+    ['/session', 201, 'set-cookie', true],
+    ['/meetings/7/sign-in', 302, 'x-other', true],
+    ['/wp-comments-post.php', 302, 'set-cookie', true],
+    ['/posts/how-to-login', 302, 'set-cookie', true],
+    ['/login/comments', 302, 'set-cookie', true],
+  ])('spares the Location of a sign-in only: %s, %d with %s', (path, status, header, isPurged) => {
+    const url = `http://h${path}`;
+    const fields = Object.entries({ location: '/', [header]: 'a=1' });
+    expect(invalidated(fields, { url, status })).toEqual(isPurged ? [url, 'http://h/'] : [url]);
+  });
+
   it('is bounded, however many lines come', () => {
     const fields = Array.from({ length: 1000 }, (_, i) => ['location', `/${i}`] as const);
     expect(invalidated(fields).length).toBeLessThan(10);
