@@ -5,7 +5,7 @@ import { isSameSelection, type SelectingFields } from '../http/caching/vary.ts';
 import { fallbackOf, withFallback } from './fallback.ts';
 import { explicitLifetimeMs } from './freshness.ts';
 import type { LegacyRules } from './policy.ts';
-import { type StoredResponse, staleSince } from './stored-response.ts';
+import type { StoredResponse } from './stored-response.ts';
 
 export function isLegacy(stored: StoredResponse): boolean {
   return stored.mayBePersonal === undefined;
@@ -32,6 +32,6 @@ export function upgradeLegacy(
   // Without a TTL from the origin, the response may have been made for an API key or a signed URL.
   if (ttlMs === null && !rules.shareWithCredentials) return null;
   // `minTtlSeconds` may have raised the TTL of a personal response.
-  const unraised = ttlMs === null ? stored : staleSince(stored, stored.bornAt + ttlMs);
-  return { ...unraised, keyParts: wanted, neverStale: true };
+  const freshUntilAt = Math.min(stored.freshUntilAt, stored.bornAt + (ttlMs ?? Infinity));
+  return { ...stored, freshUntilAt, keyParts: wanted, neverStale: true };
 }

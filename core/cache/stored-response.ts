@@ -90,9 +90,13 @@ export function ageSecondsOf(stored: StoredResponse, nowMs: number): number {
   return Math.max(0, Math.floor((nowMs - stored.bornAt) / 1000));
 }
 
-/** The response after a soft purge at `staleFrom` (epoch ms): stale from then on, whatever it states itself. */
+/**
+ * The response after a soft purge at `staleFrom` (epoch ms). It ages by the rest of its TTL, so that browsers and caches
+ * in front see that it is stale.
+ */
 export function staleSince(stored: StoredResponse, staleFrom: number): StoredResponse {
-  return { ...stored, freshUntilAt: Math.min(stored.freshUntilAt, staleFrom) };
+  const freshUntilAt = Math.min(stored.freshUntilAt, staleFrom);
+  return { ...stored, freshUntilAt, bornAt: stored.bornAt - (stored.freshUntilAt - freshUntilAt) };
 }
 
 /** Smaller differences between two clocks are ignored. */

@@ -11,7 +11,7 @@ import type { Lifetime } from './freshness.ts';
 import type { CachePolicy } from './policy.ts';
 import type { RequestIdentity } from './request-identity.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
-import { type StoredResponse, staleSince } from './stored-response.ts';
+import type { StoredResponse } from './stored-response.ts';
 
 export interface TtlBoundsInput {
   readonly status: number;
@@ -58,5 +58,5 @@ export function withinMaxTtl(
 ): StoredResponse {
   if (maxTtlSeconds === undefined) return stored;
   const latestAt = stored.receivedAt + maxTtlSeconds * 1000;
-  return stored.freshUntilAt > latestAt ? staleSince(stored, latestAt) : stored;
+  return stored.freshUntilAt > latestAt ? { ...stored, freshUntilAt: latestAt } : stored;
 }

@@ -34,3 +34,20 @@ it.each([
     expect(Date.now() - Date.parse(String(headers.date))).toBeLessThan(600_000);
   }
 });
+
+it('a soft-purged response is stale for browsers too, until it is revalidated', async () => {
+  const page = site.page('targeted');
+  const headers = ['Cache-Control: max-age=9000', 'ETag: "1"'];
+  page.serve(response(200, 'the post', ...headers));
+  await page.store();
+  const age = async () =>
+    Number((await requestEdge(site.product.url, 'targeted.test', { path: page.path })).headers.age);
+  expect(await age()).toBeLessThan(9_000);
+  page.serve(response(503, 'down'));
+  const json = { urls: [`http://targeted.test${page.path}`], soft: true };
+  await site.product.admin('/v1/purge', { method: 'POST', json });
+  await waitUntil(async () => (await page.get()).cache.includes('stale-if-error'));
+  expect(await age()).toBeGreaterThanOrEqual(9_000);
+  page.serve(response(304, '', ...headers));
+  await waitUntil(async () => (await age()) < 9_000);
+});
