@@ -88,7 +88,10 @@ export default defineConfig(({ mode }) => ({
       {
         test: {
           name: 'node',
-          include: ['test/{unit,contract,conformance,simulation}/**/*.test.ts', 'test/tidy.test.ts'],
+          include: [
+            'test/{unit,contract,conformance,scenarios,simulation}/**/*.test.ts',
+            'test/tidy.test.ts',
+          ],
           exclude: ['test/simulation/profiles.test.ts'],
           environment: 'node',
           env,

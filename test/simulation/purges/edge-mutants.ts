@@ -1,13 +1,7 @@
 // Deliberate bugs in how the edge applies the rules of purge safety, and the bundling of the world lab with one of
 // them. The simulator's mutants cannot reach this code, which runs only in workerd.
-import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { build } from 'esbuild';
-import type { Bundle } from '../../../local/bundle/build-bundle.ts';
-import { writeScripts } from '../../../local/bundle/build-scripts.ts';
-import { repository } from '../../../local/support/repository.ts';
 import type { Edit, Mutant } from '../../../tools/simulate/mutants/mutant.ts';
-import { mutate } from '../../../tools/simulate/mutants/plant.ts';
+import { bundleWorker } from '../../support/run-metered.ts';
 
 interface EdgeMutant extends Mutant {
   /** Odd if the bug needs a deposed primary, and even if it needs a backup that lags; 0 if it needs a pause. */
@@ -59,31 +53,5 @@ export const EDGE_MUTANTS: readonly EdgeMutant[] = [
   },
 ];
 
-/** Throws if an edit does not fit its file, or the file is not part of the Worker. */
-export async function bundleWorld(folder: string, edits: readonly Edit[]): Promise<Bundle> {
-  const unused = new Set(edits);
-  await build({
-    absWorkingDir: repository,
-    entryPoints: ['tools/cost/meter/world-worker.ts'],
-    outfile: join(folder, 'world.js'),
-    bundle: true,
-    format: 'esm',
-    conditions: ['workerd', 'worker', 'browser'],
-    external: ['cloudflare:*', 'node:*'],
-    logLevel: 'silent',
-    plugins: [
-      {
-        name: 'mutant',
-        setup: (bundler) =>
-          bundler.onLoad({ filter: /data-plane/ }, ({ path }) => {
-            const ours = edits.filter(({ file }) => join(file) === relative(repository, path));
-            for (const edit of ours) unused.delete(edit);
-            return { contents: ours.reduce(mutate, readFileSync(path, 'utf8')), loader: 'ts' };
-          }),
-      },
-    ],
-  });
-  for (const { file } of unused) throw new Error(`The Worker does not import ${file}`);
-  writeScripts(join(folder, 'processes'));
-  return { folder, modules: ['world.js'], built: true };
-}
+export const bundleWorld = (folder: string, edits: readonly Edit[]) =>
+  bundleWorker('tools/cost/meter/world-worker.ts', folder, edits);

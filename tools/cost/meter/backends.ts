@@ -44,7 +44,7 @@ function faultAt(url: URL): BackendFault['type'] | undefined {
   )?.type;
 }
 
-function untilAborted(response: Promise<Response>, signal: AbortSignal): Promise<Response> {
+export function untilAborted<T>(response: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = () => reject(signal.reason);
     if (signal.aborted) abort();

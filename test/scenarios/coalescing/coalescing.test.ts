@@ -1,0 +1,20 @@
+// Request coalescing on the real edge. Each cell limits both the origin's fetches and the visitors' longest wait.
+// @module-tag slow
+import { beforeAll, expect, it } from 'vitest';
+import { playCells } from '../run.ts';
+import { type Outcome, violationsOf } from '../scenario.ts';
+import { CELLS } from './cells.ts';
+import { isExpectedToFail } from './expected-failures.ts';
+
+let outcomes: Record<string, Outcome>;
+beforeAll(async () => {
+  outcomes = await playCells(CELLS);
+});
+
+for (const cell of CELLS) {
+  it(cell.name, () => {
+    const outcome = outcomes[cell.name] as Outcome;
+    expect(outcome.fetches).toBeGreaterThan(0);
+    if (!isExpectedToFail(cell)) expect(violationsOf(cell, outcome), outcome.trace.join('\n')).toEqual([]);
+  });
+}

@@ -1,0 +1,22 @@
+// Starts a deployment in workerd, and has it play cells.
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { runMetered } from '../support/run-metered.ts';
+import type { Cell, Outcome } from './scenario.ts';
+
+const SLICED = { enabled: true, maxObjectBytes: 1_000, maxSlicedBytes: 1_000_000 };
+
+const CONFIG: ConfigDocument = {
+  // With a binding, no request or probe takes a real socket.
+  pools: { web: { backends: [{ id: 'a', url: 'http://origin.test', binding: 'ORIGIN' }] } },
+  routes: [
+    { id: 'files', match: { paths: ['/files/*'] }, pool: 'web', cache: SLICED },
+    { id: 'pages', pool: 'web', cache: { enabled: true } },
+  ],
+};
+
+/** Returns the outcomes by the cells' names. With `tracesCalls`, traces include the calls to the shard. */
+export const playCells = (cells: readonly Cell[], tracesCalls = false): Promise<Record<string, Outcome>> =>
+  runMetered({ entry: 'test/scenarios/worker/main.ts', config: CONFIG }, 'cells', {
+    names: cells.map(({ name }) => name),
+    tracesCalls,
+  });
