@@ -145,8 +145,9 @@ export class RetryLoop {
       discard,
     } = options;
     const { now, random } = this.#deps;
-    let deadlineAt = now() + deadlineMs;
-    const via = this.#relays.via(groupId, now());
+    const beganAt = now();
+    let deadlineAt = beganAt + deadlineMs;
+    const via = this.#relays.via(groupId, beganAt);
     let call = beginCall(this.#hints.get(groupId) ?? FIRST_PRIMARY, via);
     if (anyReplica && via === null) {
       if (options.turn) call = firstTarget(call, options.turn, replicas.length);
@@ -165,7 +166,8 @@ export class RetryLoop {
         if (!isFailure(reply)) gate.recordReply(isTypical ? nowMs - begun.startedAt : 0, nowMs);
         else if (isMoved(reply)) gate.recordReply(0, nowMs);
         else if (reply.type === 'threw' && reply.overloaded) gate.recordOverload(nowMs);
-        return { ...begun, reply: reply.type === 'timed-out' ? timeoutFailure(ticket) : reply };
+        const judged = reply.type === 'timed-out' ? timeoutFailure(ticket) : reply;
+        return { call: begun.call, startedAt: begun.startedAt, reply: judged };
       };
       const attempt = tryCall(call, gate.attemptTimeout(ticket, limitMs, leftMs <= tryMs), (reply) => {
         if (!isFailure(reply)) late.add(record(reply));

@@ -17,12 +17,14 @@ export function thenSync<T, U>(value: T | Promise<T>, next: (value: T) => U | Pr
 /** Awaits `promise` with a timeout: returns null if it has not settled after `limitMs`. Rejects as `promise` does. */
 export async function within<T>(promise: Promise<T>, limitMs: number): Promise<T | null> {
   let stop = () => {};
-  const limit = new Promise<null>((resolve) => {
-    const timer = setTimeout(() => resolve(null), limitMs);
-    stop = () => clearTimeout(timer);
-  });
   try {
-    return await Promise.race([promise, limit]);
+    // Cheaper than `Promise.race`, which makes two more promises.
+    return await new Promise<T | null>((resolve, reject) => {
+      const timer = setTimeout(() => resolve(null), limitMs);
+      stop = () => clearTimeout(timer);
+      // What an RPC returns is only a thenable.
+      Promise.resolve(promise).then(resolve, reject);
+    });
   } finally {
     stop();
   }

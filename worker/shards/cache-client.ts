@@ -28,11 +28,17 @@ import type {
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { discardBody } from './batched-call.ts';
+import { type BatchableOutcome, discardBody } from './batched-call.ts';
 import { groupOfKey } from './group-of-key.ts';
 import type { Router, RoutingAttempt } from './router.ts';
 import { type ClientDependencies, sendCommand, type WriteOutcome, writeFailure } from './send-command.ts';
-import { READ_DEADLINE_MS, type ShardCaller, type ShardFailure } from './shard-call.ts';
+import {
+  type CallOutcome,
+  type FromGroup,
+  READ_DEADLINE_MS,
+  type ShardCaller,
+  type ShardFailure,
+} from './shard-call.ts';
 import { toStaged, type UnstagedCommand, writeDeadlineMs } from './staging.ts';
 
 export type Lookup = LookupResult & { readonly groupId: string };
@@ -104,16 +110,19 @@ export class CacheClient {
     return this.#purges.lastIn(groupId);
   }
 
-  async lookup(map: ShardMap, { readOptions, ...params }: LookupOptions): Promise<Lookup | ShardFailure> {
-    const asker = params.wantLease ? (params.asker ?? this.#newRequestId()) : undefined;
+  async lookup(map: ShardMap, options: LookupOptions): Promise<Lookup | ShardFailure> {
+    const asker = options.wantLease ? (options.asker ?? this.#newRequestId()) : undefined;
     const run = async (leg: RoutingAttempt): Promise<Lookup | CallFailed> => {
+      const { readOptions, ...params } = options;
       const group = groupOfKey(leg.map, params.key);
-      const query = { ...params, asker, seenT: seenIn(group, map, params) };
       const need = this.#lookupNeed(leg.map, group, readOptions);
-      const found = await this.#queryGroup(leg, group, query, need);
+      // Every hit would pay for a second copy of so many fields.
+      const query = Object.assign(params, { asker, seenT: seenIn(group, map, params) }, toReadFields(need));
+      const found = lookupOf(await this.#queryGroup(leg, group, query));
       if (found.type !== 'decision' || !found.isLeaseUnknown || need.level === 'linearizable') return found;
       // A backup could not reach its primary in time. The primary itself may still give a lease.
-      const fromPrimary = await this.#queryGroup(leg, group, query, { level: 'linearizable' });
+      const ofPrimary = { ...query, ...toReadFields({ level: 'linearizable' }) };
+      const fromPrimary = lookupOf(await this.#queryGroup(leg, group, ofPrimary));
       if (fromPrimary.type !== 'decision' && !fromPrimary.isMoved) return found;
       discardBody(found);
       return fromPrimary;
@@ -131,22 +140,20 @@ export class CacheClient {
     );
   }
 
-  async #queryGroup(
+  #queryGroup(
     { turn }: RoutingAttempt,
     group: ShardGroup,
-    params: LookupQuery,
-    need: ReadRequirement,
-  ): Promise<Lookup | CallFailed> {
-    const anyReplica = need.level !== 'linearizable';
-    const query = { ...params, ...toReadFields(need) };
-    const prefersPrimary = this.#now() - (this.#filledAt.get(params.key) ?? -Infinity) < FILL_SPREADS_MS;
-    const outcome = await this.#caller.callBatchedOrAlone(
+    query: LookupQuery & Pick<ReadRequirement, 'level'>,
+  ): Promise<QueryOutcome> {
+    const anyReplica = query.level !== 'linearizable';
+    const prefersPrimary = this.#now() - (this.#filledAt.get(query.key) ?? -Infinity) < FILL_SPREADS_MS;
+    return this.#caller.callBatchedOrAlone(
       group,
       LOOKUP_DEADLINE_MS,
       { type: 'lookup', query },
       (replica, to, header): Promise<LookupReply> => replica.lookup({ to, header, ...query }),
       {
-        lane: `lookup ${need.level}`,
+        lane: `lookup ${query.level}`,
         probe: (replica, to, header) =>
           replica.lookup({ to, header, ...query, method: 'HEAD', wantLease: false }),
         discard: discardBody,
@@ -157,12 +164,8 @@ export class CacheClient {
         prefersPrimary,
         turn,
       },
-      { lane: `large ${need.level}`, discard: discardBody, anyReplica, prefersPrimary },
+      { lane: `large ${query.level}`, discard: discardBody, anyReplica, prefersPrimary },
     );
-    if (outcome.type === 'failed') return outcome;
-    const { reply } = outcome;
-    if (reply.type === 'decision') return reply;
-    throw new Error(`Unexpected reply "${reply.type}" to a lookup`);
   }
 
   /**
@@ -275,6 +278,15 @@ export class CacheClient {
       { isAside: true },
     );
   }
+}
+
+type QueryOutcome = CallOutcome<FromGroup<BatchableOutcome>>;
+
+function lookupOf(outcome: QueryOutcome): Lookup | CallFailed {
+  if (outcome.type === 'failed') return outcome;
+  const { reply } = outcome;
+  if (reply.type === 'decision') return reply;
+  throw new Error(`Unexpected reply "${reply.type}" to a lookup`);
 }
 
 /** `seenT` is a log timestamp of the key's group in the caller's map, and means nothing to another group. */

@@ -87,7 +87,7 @@ interface ReplicaConnection {
 }
 
 /** `deadlineAt`: when the operation gives up on a shard that stays silent. */
-type TimedCall = GroupCall & { readonly deadlineAt: number };
+type TimedCall = { readonly call: GroupCall; readonly deadlineAt: number };
 type TimedTry<A> = (
   call: TimedCall,
   timeout: AdaptiveTimeout,
@@ -164,11 +164,17 @@ export class ShardCaller {
     group: ShardGroup,
     deadlineMs: number,
     op: BatchableOp,
-    { read, ...options }: BatchedCallOptions<A> = {},
+    options: BatchedCallOptions<A> = {},
   ): Promise<CallOutcome<A>> {
     this.#deps.operation?.();
+    const { read } = options;
+    if (read === undefined) {
+      const tryCall: TimedTry<FromGroup<BatchableOutcome>> = (call, timeout, onLate) =>
+        this.#tryBatched(group, call, timeout, op, onLate);
+      return this.#runThroughGate(group, deadlineMs, options, tryCall as never);
+    }
     const replyOf = (outcome: FromGroup<BatchableOutcome> | FailedTry): A | FailedTry =>
-      read !== undefined && 'groupId' in outcome ? read(outcome) : (outcome as never);
+      'groupId' in outcome ? read(outcome) : (outcome as never);
     return this.#runThroughGate(group, deadlineMs, options, async (call, timeout, onLate) =>
       replyOf(await this.#tryBatched(group, call, timeout, op, (late) => onLate(replyOf(late)))),
     );
@@ -242,7 +248,7 @@ export class ShardCaller {
   /** Under load, the gate lets an operation with a shorter deadline wait for `SILENCE_MAX_MS`. */
   #timed<A>(deadlineMs: number, tryCall: TimedTry<A>): TryCall<A> {
     const deadlineAt = this.#deps.now() + Math.max(deadlineMs, SILENCE_MAX_MS);
-    return (call, timeout, onLate) => tryCall({ ...call, deadlineAt }, timeout, onLate);
+    return (call, timeout, onLate) => tryCall({ call, deadlineAt }, timeout, onLate);
   }
 
   /** An unresponsive replica gets one call, which ends with the probe. */
@@ -267,19 +273,14 @@ export class ShardCaller {
 
   async #tryAlone<A extends AnyReply>(
     group: ShardGroup,
-    call: TimedCall,
+    { call, deadlineAt }: TimedCall,
     timeout: AdaptiveTimeout,
     attempt: ReplicaCall<A>,
     onLate: (reply: A) => void,
   ): Promise<A | FailedTry> {
     const sentAt = this.#deps.now();
     try {
-      const { stub, to, edgeHeader } = this.#connect(
-        group,
-        call.target,
-        call.deadlineAt - sentAt,
-        hintsOf(call),
-      );
+      const { stub, to, edgeHeader } = this.#connect(group, call.target, deadlineAt - sentAt, hintsOf(call));
       const running = attempt(stub, to, edgeHeader);
       const reply = await waitWithAdaptiveTimeout(running, timeout, this.#deps.now);
       if (reply === null) {
@@ -301,7 +302,7 @@ export class ShardCaller {
 
   async #tryBatched(
     group: ShardGroup,
-    call: TimedCall,
+    { call, deadlineAt }: TimedCall,
     timeout: AdaptiveTimeout,
     op: BatchableOp,
     onLate: (outcome: FromGroup<BatchableOutcome>) => void,
@@ -311,7 +312,7 @@ export class ShardCaller {
     const destination = { kind: kindOf(op, batchKey), batchKey };
     const sendBatch = async (ops: readonly BatchableOp[]): Promise<FromGroup<BatchableOutcome>[]> => {
       const sentAt = this.#deps.now();
-      const { stub, to, edgeHeader } = this.#connect(group, call.target, call.deadlineAt - sentAt, hints);
+      const { stub, to, edgeHeader } = this.#connect(group, call.target, deadlineAt - sentAt, hints);
       const { reply, outcomes } = await callWithBatch(stub, to, edgeHeader, ops);
       this.#observeReply(reply, sentAt);
       const { groupId = group.groupId, view = 0 } = reply;

@@ -98,7 +98,9 @@ export class ShardGates {
 
   #gateOf(groupId: string, lane: Lane): CallGate {
     const key = `${groupId} ${lane}`;
-    const gate = this.#gates.get(key) ?? new CallGate(limitsOf(lane), this.#deps.random);
+    const known = this.#gates.get(key);
+    if (known !== undefined) return known;
+    const gate = new CallGate(limitsOf(lane), this.#deps.random);
     this.#gates.set(key, gate);
     return gate;
   }

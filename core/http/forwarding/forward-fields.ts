@@ -79,6 +79,7 @@ function endToEnd(fields: Fields): Fields {
 
 /** True for a name that is not in the list, but that an origin may read as one that is. */
 function otherSpellingOf(names: readonly string[]): Glob {
+  if (names.length === 0) return () => false;
   const isListed = anyName(names);
   const isRead = anySpelling(names);
   return (name) => !isListed(name) && isRead(name);

@@ -170,9 +170,21 @@ function replyWithRows(
   const t = readTime(state, nowMs);
   const { appliedT, changedT } = state.head;
   const changes = seenT === undefined ? undefined : changesAfter(state, seenT);
-  const terms = { appliedT, changedT, boundMs: boundMsOf(state), ...(changes && { changes }) };
+  const boundMs = boundMsOf(state);
   const latestT = latestTime(state, nowMs);
-  reply(step, id, { type: 'rows', rows, lease, bookmark, t, ageMs, latestT, ...terms });
+  reply(step, id, {
+    type: 'rows',
+    rows,
+    lease,
+    bookmark,
+    t,
+    ageMs,
+    latestT,
+    appliedT,
+    changedT,
+    boundMs,
+    ...(changes && { changes }),
+  });
 }
 
 /**
