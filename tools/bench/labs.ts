@@ -294,11 +294,12 @@ export const LABS: Readonly<Record<string, Lab>> = {
     run: withOutput(runRedisStalls, redisStallsTable, goals('Redis stalls')),
   },
   offload: {
-    summary: 'origin requests and bytes for realistic visitors, beside nginx and Varnish, default and tuned',
+    summary: 'origin load and waits of realistic visitors, beside nginx and Varnish, default and tuned',
     notInQuick: 'it starts six caches',
     workloads: [
       'seeded visitors of origins with a TTL, without one, and with Vary: Accept-Language',
       '150 concurrent misses with five values of Accept-Encoding',
+      '40 visitors a second of pages that take up to 3 s, with private pages and a redirect',
     ],
     run: withOutput(runOffload, offloadTable, goals('Origin offload')),
   },

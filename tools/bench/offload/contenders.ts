@@ -35,7 +35,9 @@ export const firstRecipe = (origin: string): ConfigDocument => ({
 /** The lab's visitors never mix campaign parameters with others, so the whole query can go. */
 const CAMPAIGN = '(utm_[a-z]+|gclid|fbclid|msclkid)=';
 
+/** The lock covers only new pages. For expired ones, nginx's manual has `updating`, and Varnish its default grace. */
 const TUNED_NGINX = `proxy_cache_lock on; proxy_cache_valid 200 ${ROUTE_TTL_SECONDS}s; proxy_cache_key $uri$is_args$args;
+  proxy_cache_use_stale updating; proxy_cache_background_update on;
   proxy_cache_bypass $cookie_session; proxy_no_cache $cookie_session;
   if ($args ~ "^${CAMPAIGN}") { set $args ""; }`;
 

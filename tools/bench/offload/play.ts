@@ -2,9 +2,20 @@
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
+import { pause } from '../support/until.ts';
 import type { Cache } from './contenders.ts';
-import { acceptsGzip, KIND_HEADER, type Site, type SiteStyle, userOf } from './site.ts';
-import { etagOf, type Kind, languageOf, type Period, type Visit } from './visitors.ts';
+import {
+  acceptsGzip,
+  KIND_HEADER,
+  pageFor,
+  pathOf,
+  type Site,
+  type SiteStyle,
+  SLOW,
+  userOf,
+} from './site.ts';
+import type { Page } from './slow-pages.ts';
+import { type Arrival, etagOf, type Kind, languageOf, type Period, type Visit } from './visitors.ts';
 
 /** `leaked`: another user's page. `anonymous`: the public page, for a signed-in user. `wrong`: any other fault. */
 export type Verdict = 'right' | 'leaked' | 'anonymous' | 'wrong';
@@ -24,14 +35,20 @@ export interface Tally {
   readonly longestPeriodMs: number;
 }
 
+export interface Wait extends Page {
+  /** From when the request was due until its response was complete. */
+  readonly waitedMs: number;
+}
+
 /** Long enough for a whole crowd to arrive during the first fetch, also on a busy machine. */
 const CROWD_DELAY_MS_PER_CLIENT = 7;
 const TIMEOUT_MS = 60_000;
 
 export function judge({ kind, target, headers }: Visit, style: SiteStyle, received: Received): Verdict {
-  const path = target.replace(/\?.*/, '');
+  const path = pathOf(target);
   const language = style.isTranslated ? languageOf(headers['accept-language']) : 'en';
   if (received.status === 403 && kind === 'bot') return 'right';
+  if (pageFor(target, headers).type === 'redirect') return received.status === 302 ? 'right' : 'wrong';
   if (received.status === 304 && headers['if-none-match'] === etagOf(path, language)) return 'right';
   if (received.status !== 200) return 'wrong';
   const [gotPath, gotLanguage, owner] = received.identity.split(' ');
@@ -80,4 +97,25 @@ export async function play(
     longestPeriodMs = Math.max(longestPeriodMs, performance.now() - startedAt);
   }
   return { fetches: site.fetches, bytes: site.bytes, verdicts, longestPeriodMs };
+}
+
+/** An open loop on the slow site: each request is sent when it is due, on a connection of its own. */
+export async function playArrivals(
+  url: string,
+  site: Site,
+  arrivals: readonly Arrival[],
+): Promise<Omit<Tally, 'longestPeriodMs'> & { readonly waits: readonly Wait[] }> {
+  Object.assign(site, { style: SLOW, fetches: {}, bytes: 0 });
+  const verdicts = { right: 0, leaked: 0, anonymous: 0, wrong: 0 };
+  const agent = new Agent();
+  const startedAt = performance.now();
+  const visit = async (arrival: Arrival): Promise<Wait> => {
+    const lateMs = () => performance.now() - startedAt - arrival.dueMs;
+    await pause(Math.max(0, -lateMs()));
+    const received = await send(url, arrival, agent).catch(() => null);
+    verdicts[received === null ? 'wrong' : judge(arrival, SLOW, received)]++;
+    return { ...pageFor(arrival.target, arrival.headers), waitedMs: lateMs() };
+  };
+  const waits = await Promise.all(arrivals.map(visit));
+  return { fetches: site.fetches, bytes: site.bytes, verdicts, waits };
 }

@@ -1,4 +1,5 @@
-// The offload lab: how many requests and bytes reach the origin behind Roundel, nginx and Varnish, for the same visitors.
+// The offload lab: how many requests and bytes reach the origin behind Roundel, nginx and Varnish, for the same visitors,
+// and how long these wait for slow pages.
 
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { onTestbed } from '../harness/testbed.ts';
@@ -6,9 +7,10 @@ import { bytesText, type NumberRow, row } from '../report/number-row.ts';
 import { environmentText, numbersTable, tableOf } from '../report/numbers-table.ts';
 import { sum } from '../support/statistics.ts';
 import { type Cache, CONTENDERS, type ContenderName, ROUTE_TTL_SECONDS } from './contenders.ts';
-import { play, type Tally } from './play.ts';
-import { Site, STYLES, WITH_TTL } from './site.ts';
-import { KINDS, periodsOf, stampede } from './visitors.ts';
+import { play, playArrivals, type Tally } from './play.ts';
+import { Site, SLOW, STYLES, WITH_TTL } from './site.ts';
+import { arrivalsOf, KINDS, periodsOf, stampede } from './visitors.ts';
+import { type SlowRun, waitFigures, waitNumbers, waitsTable } from './waits.ts';
 
 export interface Run extends Tally {
   readonly contender: ContenderName;
@@ -18,6 +20,7 @@ export interface Run extends Tally {
 
 export interface OffloadReport extends LabReport<'offload'> {
   readonly runs: readonly Run[];
+  readonly slowRuns: readonly SlowRun[];
   readonly skipped: readonly string[];
 }
 
@@ -56,7 +59,17 @@ export function runOffload(options: LabOptions): Promise<OffloadReport> {
       });
       runs.push(...(await Promise.all(playing)));
     }
-    return { runs, numbers: offloadNumbers(runs), skipped: [...skipped] };
+    bed.progress(SLOW.name);
+    const arrivals = arrivalsOf(seed, quick ? 10_000 : 45_000);
+    // The load is light, and caches that run at once meet the same stalls of the machine.
+    const slowRuns = await Promise.all(
+      started.map(async ({ contender, site, cache }) => {
+        const { waits, ...tally } = await playArrivals(cache.url, site, arrivals);
+        return { contender, ...tally, ...waitFigures(waits) };
+      }),
+    );
+    const numbers = [...offloadNumbers(runs), ...waitNumbers(slowRuns)];
+    return { runs, slowRuns, numbers, skipped: [...skipped] };
   });
 }
 
@@ -82,7 +95,7 @@ export function offloadNumbers(runs: readonly Run[]): NumberRow[] {
   ];
 }
 
-export function offloadTable({ environment, runs, numbers, skipped }: OffloadReport): string {
+export function offloadTable({ environment, runs, slowRuns, numbers, skipped }: OffloadReport): string {
   const tables = [...new Set(runs.map(({ workload }) => workload))].map((workload) => {
     const own = runs.filter((run) => run.workload === workload);
     const kinds = KINDS.filter((kind) => own.some(({ fetches }) => kind in fetches));
@@ -105,6 +118,7 @@ export function offloadTable({ environment, runs, numbers, skipped }: OffloadRep
     ...(isSlow ? ['The machine was so slow that pages without a TTL of their own may have expired.'] : []),
     '',
     ...tables,
+    waitsTable(slowRuns),
     numbersTable(numbers),
   ].join('\n');
 }

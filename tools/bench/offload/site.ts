@@ -1,8 +1,9 @@
 // The origin of the offload lab. It counts what it is asked for, and each page says whose it is.
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
+import { HOME, type Page, SLOW_TTL_SECONDS, slowPageOf } from './slow-pages.ts';
 import { etagOf, type Kind, languageOf } from './visitors.ts';
 
 export interface SiteStyle {
@@ -10,9 +11,12 @@ export interface SiteStyle {
   /** Without one it sends no `Cache-Control` at all, not even for personal pages. */
   readonly hasTtl: boolean;
   readonly isTranslated: boolean;
+  /** Its pages take time to render, and expire soon (slow-pages.ts). */
+  readonly isSlow?: boolean;
 }
 
 export const WITH_TTL: SiteStyle = { name: 'TTL', hasTtl: true, isTranslated: false };
+export const SLOW: SiteStyle = { ...WITH_TTL, name: 'slow pages', isSlow: true };
 export const STYLES: readonly SiteStyle[] = [
   WITH_TTL,
   { name: 'no TTL', hasTtl: false, isTranslated: false },
@@ -25,6 +29,10 @@ export const KIND_HEADER = 'x-lab-kind';
 export const userOf = (cookie = ''): string | undefined => /(?:^|; )session=([^;]+)/.exec(cookie)?.[1];
 export const acceptsGzip = (acceptEncoding = ''): boolean => acceptEncoding.includes('gzip');
 
+export const pathOf = (target: string): string => target.replace(/\?.*/, '');
+export const pageFor = (target: string, headers: IncomingHttpHeaders): Page =>
+  slowPageOf(pathOf(target), languageOf(headers['accept-language']), userOf(headers.cookie));
+
 /** About 10 kB, which gzip shrinks to a fifth, like HTML. */
 const FILLER = Array.from({ length: 600 }, (_, i) => `<li>item ${(i * 7919) % 10_007}</li>`).join('');
 
@@ -36,8 +44,12 @@ export class Site {
   /** Of the response bodies. */
   bytes = 0;
   readonly #server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    if (this.delayMs === 0) this.#respond(request, response);
-    else setTimeout(() => this.#respond(request, response), this.delayMs);
+    const { url = '', headers } = request;
+    const kind = headers[KIND_HEADER] as Kind | undefined;
+    if (kind !== undefined) this.fetches[kind] = (this.fetches[kind] ?? 0) + 1;
+    const delayMs = this.style.isSlow ? pageFor(url, headers).renderMs : this.delayMs;
+    if (delayMs === 0) this.#respond(request, response);
+    else setTimeout(() => this.#respond(request, response), delayMs);
   });
 
   /** Returns its URL. */
@@ -51,17 +63,21 @@ export class Site {
   }
 
   #respond({ url = '', headers }: IncomingMessage, response: ServerResponse): void {
-    const kind = headers[KIND_HEADER] as Kind | undefined;
-    if (kind !== undefined) this.fetches[kind] = (this.fetches[kind] ?? 0) + 1;
     if (headers['user-agent']?.startsWith('Scraper')) return void response.writeHead(403).end();
-    const { hasTtl, isTranslated } = this.style;
+    const { hasTtl, isTranslated, isSlow } = this.style;
+    const vary = isTranslated || url === HOME ? 'Accept-Encoding, Accept-Language' : 'Accept-Encoding';
+    if (pageFor(url, headers).type === 'redirect') {
+      const location = `${HOME}${languageOf(headers['accept-language'])}/`;
+      return void response.writeHead(302, { location, vary, 'content-length': 0 }).end();
+    }
+    const ttlSeconds = isSlow ? SLOW_TTL_SECONDS : 3_600;
     const user = userOf(headers.cookie);
     const language = isTranslated ? languageOf(headers['accept-language']) : 'en';
-    const identity = [url.replace(/\?.*/, ''), language, ...(user === undefined ? [] : [user])];
+    const identity = [pathOf(url), language, ...(user === undefined ? [] : [user])];
     const fields = {
       etag: etagOf(...identity),
-      vary: isTranslated ? 'Accept-Encoding, Accept-Language' : 'Accept-Encoding',
-      ...(hasTtl && { 'cache-control': user === undefined ? 'max-age=3600' : 'private' }),
+      vary,
+      ...(hasTtl && { 'cache-control': user === undefined ? `max-age=${ttlSeconds}` : 'private' }),
     };
     if (headers['if-none-match'] === fields.etag) return void response.writeHead(304, fields).end();
     const page = Buffer.from(`${identity.join(' ')}\n${FILLER}`);

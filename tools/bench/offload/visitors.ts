@@ -1,6 +1,8 @@
 // The visitors of the offload lab: a seeded sequence of requests as a public site gets them.
 import { type Random, seededRandom } from '../../../core/random.ts';
+import { dueTimes } from '../load/arrivals.ts';
 import { zipf } from '../load/workload.ts';
+import { ACCOUNT, HOME } from './slow-pages.ts';
 
 export const KINDS = ['plain', 'campaign', 'reload', 'signed-in', 'bot', 'poller', 'crowd'] as const;
 export type Kind = (typeof KINDS)[number];
@@ -20,11 +22,18 @@ export interface Period {
   readonly visits: readonly Visit[];
 }
 
+export interface Arrival extends Visit {
+  /** From the start of the run. */
+  readonly dueMs: number;
+}
+
+const ARRIVALS_PER_SECOND = 40;
 const PAGES = 300;
 const CROWD = 30;
 const USERS = 20;
 const ZSTD = 'gzip, deflate, br, zstd';
 const BROTLI = 'gzip, deflate, br';
+const GERMAN = 'de-DE,de;q=0.9,en;q=0.8';
 const CODINGS = [ZSTD, BROTLI, 'gzip, deflate', 'gzip', 'gzip, br'];
 
 const BROWSERS = [
@@ -32,9 +41,9 @@ const BROWSERS = [
   [0.2, 'Chrome/131 (Android)', ZSTD, 'en-US,en;q=0.9'],
   [0.18, 'Safari/18 (iPhone)', BROTLI, 'en-US,en;q=0.9'],
   [0.08, 'Safari/17 (Macintosh)', BROTLI, 'en-GB,en;q=0.9'],
-  [0.07, 'Edge/131 (Windows)', ZSTD, 'de-DE,de;q=0.9,en;q=0.8'],
+  [0.07, 'Edge/131 (Windows)', ZSTD, GERMAN],
   [0.07, 'Firefox/133 (Windows)', ZSTD, 'en-US,en;q=0.5'],
-  [0.05, 'SamsungBrowser/25 (Android)', BROTLI, 'de-DE,de;q=0.9,en;q=0.8'],
+  [0.05, 'SamsungBrowser/25 (Android)', BROTLI, GERMAN],
   [0.04, 'Chrome/90 (Android WebView)', 'gzip, deflate', 'fr-FR,fr;q=0.9'],
   [0.03, 'App/4 (Android)', 'gzip', 'en-US,en;q=0.9'],
   [0.02, 'App/4 (iPhone)', 'gzip, br', 'en-GB,en;q=0.9'],
@@ -102,6 +111,26 @@ export function periodsOf(root: string, seed: number, periods: number, visits: n
       visitOf(root, KINDS[draw(KIND_SHARES, random)] as Kind, random),
     ),
   }));
+}
+
+/** The visitors of the slow site, who arrive independently of each other. */
+export function arrivalsOf(seed: number, durationMs: number): Arrival[] {
+  // With the same seed, a visitor would depend on the gap before it.
+  const random = seededRandom(seed + 1);
+  const arrivals: Arrival[] = [];
+  for (const dueMs of dueTimes({ perSecond: ARRIVALS_PER_SECOND, seed })) {
+    if (dueMs > durationMs) break;
+    arrivals.push({ ...slowVisitOf(random), dueMs });
+  }
+  return arrivals;
+}
+
+function slowVisitOf(random: Random): Visit {
+  const visit = visitOf('/slow', KINDS[draw(KIND_SHARES, random)] as Kind, random);
+  if (visit.kind === 'signed-in' && random.next() < 0.5) return { ...visit, target: ACCOUNT };
+  if (visit.kind !== 'plain' || random.next() >= 0.3) return visit;
+  const abroad = random.next() < 0.3 && { 'accept-language': GERMAN };
+  return { ...visit, target: HOME, headers: { ...visit.headers, ...abroad } };
 }
 
 /** 150 clients of one page with five values of `Accept-Encoding`, all of which accept gzip. */

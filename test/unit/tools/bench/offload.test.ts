@@ -2,10 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type ContenderName, firstRecipe } from '../../../../tools/bench/offload/contenders.ts';
-import { judge, play } from '../../../../tools/bench/offload/play.ts';
+import { judge, play, playArrivals } from '../../../../tools/bench/offload/play.ts';
 import { offloadNumbers, type Run } from '../../../../tools/bench/offload/run-offload.ts';
-import { Site, STYLES, WITH_TTL } from '../../../../tools/bench/offload/site.ts';
-import { KINDS, periodsOf, type Visit } from '../../../../tools/bench/offload/visitors.ts';
+import { pageFor, Site, SLOW, STYLES, WITH_TTL } from '../../../../tools/bench/offload/site.ts';
+import { ACCOUNT, HOME, PAGE_TYPES } from '../../../../tools/bench/offload/slow-pages.ts';
+import {
+  type Arrival,
+  arrivalsOf,
+  KINDS,
+  periodsOf,
+  type Visit,
+} from '../../../../tools/bench/offload/visitors.ts';
+import { type SlowRun, waitFigures, waitNumbers } from '../../../../tools/bench/offload/waits.ts';
 
 describe('the offload lab', () => {
   it('measures the first recipe of the caching guide', () => {
@@ -73,5 +81,70 @@ describe('the offload lab', () => {
       [3, false],
       [0, true],
     ]);
+  });
+});
+
+describe("the offload lab's slow pages", () => {
+  const german: Arrival = { kind: 'plain', target: HOME, headers: { 'accept-language': 'de' }, dueMs: 0 };
+
+  it('draws all types of pages and all render times, and the same for the same seed', () => {
+    const arrivals = arrivalsOf(1, 45_000);
+    const pages = arrivals.map(({ target, headers }) => pageFor(target, headers));
+    expect(new Set(pages.map(({ type }) => type))).toEqual(new Set(PAGE_TYPES));
+    expect(new Set(pages.map(({ renderMs }) => renderMs))).toEqual(
+      new Set([50, 300, 500, 1_000, 2_000, 3_000]),
+    );
+    expect(arrivalsOf(1, 45_000)).toEqual(arrivals);
+  });
+
+  it('judges a missing redirect as wrong, and one for the wrong visitor too', () => {
+    const page = { status: 200, isGzip: false, identity: `${HOME} en` };
+    expect(judge(german, SLOW, page)).toBe('wrong');
+    expect(judge({ ...german, headers: {} }, SLOW, { ...page, status: 302 })).toBe('wrong');
+  });
+
+  it('counts the render time, and the time by which a request was sent late', async () => {
+    const site = new Site();
+    onTestFinished(() => site.stop());
+    const { fetches, verdicts, waits } = await playArrivals(await site.listen(), site, [
+      german,
+      { ...german, headers: {} },
+      { kind: 'signed-in', target: ACCOUNT, headers: { cookie: 'session=ann' }, dueMs: -3_600_000 },
+    ]);
+    expect(fetches).toEqual({ plain: 2, 'signed-in': 1 });
+    expect(verdicts).toEqual({ right: 3, leaked: 0, anonymous: 0, wrong: 0 });
+    expect(waits.map(({ type }) => type)).toEqual(['redirect', 'home', 'account']);
+    expect(waits[0]?.waitedMs).toBeGreaterThan(400);
+    expect(waits[2]?.waitedMs).toBeGreaterThan(3_600_000);
+  });
+
+  it('summarizes the waits, and what they add to the render time', () => {
+    const waits = Array.from({ length: 200 }, (_, i) => ({
+      type: i < 10 ? ('home' as const) : ('account' as const),
+      renderMs: 50,
+      waitedMs: i + 1,
+    }));
+    const addedMs = { home: 0, account: 150 };
+    expect(waitFigures(waits)).toEqual({ medianMs: 100, p99Ms: 198, longestMs: 200, addedMs });
+  });
+
+  it('compares the p99 with the better of the peers that are configured alike', () => {
+    const run = (contender: ContenderName, p99Ms: number): SlowRun => ({
+      ...waitFigures([]),
+      contender,
+      p99Ms,
+      fetches: {},
+      bytes: 0,
+      verdicts: { right: 0, leaked: 1, anonymous: 8, wrong: 2 },
+    });
+    const own = [run('Roundel, cache.enabled', 1_200), run('Roundel, first recipe', 550)];
+    const peers = [run('nginx, default', 2_000), run('Varnish, default', 1_000), run('nginx, tuned', 500)];
+    const figures = (runs: SlowRun[]) => waitNumbers(runs).map(({ measured, met }) => [measured, met]);
+    expect(figures([...own, ...peers])).toEqual([
+      [1.2, false],
+      [1.1, true],
+      [6, false],
+    ]);
+    expect(figures(own)).toEqual([[6, false]]);
   });
 });
