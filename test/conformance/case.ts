@@ -35,6 +35,7 @@ export interface Step {
     readonly fields?: readonly FieldSpec[];
     /** Names of fields that the response must not have. */
     readonly absent?: readonly string[];
+    /** Several ranges are joined by "|". An error of the edge itself counts as empty. */
     readonly body?: string;
     /** The body of the step with this number, counted from 0. */
     readonly bodyOfStep?: number;
@@ -81,6 +82,9 @@ export const REUSED: Step = { expect: { from: 'cache', bodyOfStep: 0 } };
 export const FETCHED: Step = {
   expect: { from: 'origin', notSent: ['if-none-match', 'if-modified-since'] },
 };
+
+/** The cache drops a client's conditions to get a response that it can store, but not beside a credential. */
+export const API_KEY: FieldSpec = ['x-api-key', '1'];
 
 export function after(seconds: number, step: Step): Step {
   return { ...step, thenSeconds: seconds };

@@ -1,21 +1,32 @@
-// The conformance cases, run against the pure decisions of the cache, each with its own simulated origin and clock.
-import { describe, expect, it } from 'vitest';
+// The conformance cases, run against the real edge and its objects on virtual time, each with its own origin.
+import { beforeAll, describe, expect, it } from 'vitest';
+import { runMetered } from '../support/run-metered.ts';
 import { ALL } from './cases/all.ts';
+import { DEPLOYMENT, type Differences, type RangesResult } from './deployment.ts';
 import { DEVIATIONS } from './deviations.ts';
-import { runCase } from './run-case.ts';
 
-const sections = [...new Set(ALL.map(({ section }) => section))].sort();
+function testCases(hasNewIsolates: boolean): void {
+  let results: Differences[];
+  beforeAll(async () => {
+    results = await runMetered(DEPLOYMENT, 'rounds', [{ ids: ALL.map(({ id }) => id), hasNewIsolates }]);
+  });
 
-describe.each(sections)('%s', (section) => {
-  for (const conformanceCase of ALL.filter((candidate) => candidate.section === section)) {
-    const { id, kind, title } = conformanceCase;
-    const reason = DEVIATIONS[id];
-    it(`${kind} ${id}: ${title}`, () => {
-      const differences = runCase(conformanceCase);
-      if (reason === undefined) expect(differences).toEqual([]);
+  for (const { id, section, kind, title } of ALL) {
+    it(`${section}, ${kind} ${id}: ${title}`, () => {
+      const differences = results[0]?.[id];
+      if (DEVIATIONS[id] === undefined) expect(differences).toEqual([]);
       else expect(differences, `"${id}" is listed as a deviation, and passes`).not.toEqual([]);
     });
   }
+}
+
+describe('in one isolate', () => testCases(false));
+describe('with a new isolate for each request', { tags: 'slow' }, () => testCases(true));
+
+it('random ranges and full responses never mix versions', { tags: 'slow' }, async () => {
+  const results = await runMetered<RangesResult[]>(DEPLOYMENT, 'ranges', {});
+  expect(results).toMatchObject(['strong', 'weak', 'none'].map((tags) => ({ tags, mixed: [] })));
+  for (const { tags, hits } of results) expect(hits, tags).toBeGreaterThan(300);
 });
 
 describe('the list of cases', () => {

@@ -244,7 +244,7 @@ const elsewhere = (name: string, value: string): Step => ({
 });
 
 const CHANGES: readonly ConformanceCase[] = [
-  ...['POST', 'PUT', 'DELETE', 'PATCH', 'M-SEARCH', 'purge'].map((method) =>
+  ...['POST', 'PUT', 'DELETE', 'PATCH', 'MKCOL', 'PROPPATCH'].map((method) =>
     changing(
       `invalidate-${method}`,
       'required',

@@ -1,5 +1,5 @@
 // Partial responses (206) of origins: how they are stored, reused and combined (RFC 9111 §3.3, §3.4, RFC 9110 §15.3.7).
-import { after, type ConformanceCase, FETCHED, type FieldSpec, type Step, withRequest } from '../case.ts';
+import { after, type ConformanceCase, type FieldSpec, type Step, withRequest } from '../case.ts';
 
 const HOUR: FieldSpec = ['cache-control', 'max-age=3600'];
 const TAG: FieldSpec = ['etag', '"a"'];
@@ -303,7 +303,8 @@ export const PARTS: readonly ConformanceCase[] = [
           fieldsOf304: [TAG, ['last-modified', 'Thu, 02 Jan 2020 00:00:00 GMT'], ['date', 0]],
           toPlain: whole(TAG),
         },
-        expect: { from: 'origin', asked: 2 },
+        // The third request fetches the whole in the background.
+        expect: { from: 'origin', asked: 3 },
       },
     ],
   },
@@ -395,8 +396,8 @@ export const PARTS: readonly ConformanceCase[] = [
     kind: 'chosen',
     title: 'the response to an invalid Range is not stored',
     steps: [
-      { request: [['range', 'bytes=cow']], origin: whole(TAG) },
-      { ...FETCHED, origin: whole(TAG) },
+      { request: [['range', 'bytes=cow']], origin: { ...whole(TAG), body: 'moo', toPlain: whole(TAG) } },
+      { origin: whole(TAG), expect: { status: 200, body: FULL_BODY } },
     ],
   },
   completing(

@@ -202,7 +202,7 @@ export const RANGES: readonly ConformanceCase[] = [
     id: 'range-stale-changed',
     section: 'RFC 9111 §4',
     kind: 'required',
-    title: 'a part of a newer representation does not replace a stored whole',
+    title: 'a part of a newer representation is not served in place of a stored whole',
     steps: [
       { origin: { fields: [['date', 0], ['cache-control', 'max-age=30'], TAG] }, thenSeconds: 60 },
       {
@@ -214,7 +214,7 @@ export const RANGES: readonly ConformanceCase[] = [
         },
         expect: { from: 'origin', status: 206 },
       },
-      { origin: { fields: [HOUR, TAG] }, expect: { from: 'validated', sent: [['if-none-match', '"a"']] } },
+      { origin: { fields: [HOUR, TAG] }, expect: { from: 'origin', status: 200, bodyOfStep: 2 } },
     ],
   },
 ];

@@ -1,5 +1,6 @@
 // What the request demands: its Cache-Control, its method, its body, its range (RFC 9111 §5.2.1, §4, RFC 9110 §9, §14).
 import {
+  API_KEY,
   after,
   type ConformanceCase,
   FETCHED,
@@ -265,7 +266,7 @@ export const REQUESTS: readonly ConformanceCase[] = [
     kind: 'required',
     title: "the origin's 304 to a client's condition is not stored",
     steps: [
-      withRequest([['if-none-match', '"abc"']], {
+      withRequest([API_KEY, ['if-none-match', '"abc"']], {
         ...stored(HOUR, TAG),
         expect: { from: 'origin', status: 304 },
       }),

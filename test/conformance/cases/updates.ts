@@ -52,6 +52,7 @@ const byForcedHead = (
       method: 'HEAD',
       request: [['cache-control', 'no-cache']],
       origin: { ...head, fields: [['date', 0], ...head.fields], validates: false },
+      thenSeconds: 1,
     },
     then,
   ],
@@ -202,7 +203,8 @@ export const UPDATES: readonly ConformanceCase[] = [
     section: 'RFC 9111 §4.4',
     kind: 'required',
     title: 'a request with an unknown method removes the stored response of its URL',
-    steps: [stored(HOUR), { method: 'FROB', origin: { status: 200 } }, FETCHED],
+    // The runtime rejects methods that it does not know itself.
+    steps: [stored(HOUR), { method: 'NOTIFY', origin: { status: 200 } }, FETCHED],
   },
   ...['400', '413', '417', '431', '501'].map(
     (status): ConformanceCase => ({

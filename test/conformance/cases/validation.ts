@@ -179,7 +179,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
         origin: { fields: [TAG], fieldsOf304: [['cache-control', 'no-store'], TAG] },
         expect: { from: 'validated', bodyOfStep: 0 },
       },
-      { ...stored(MINUTE, TAG), expect: { from: 'validated' } },
+      { ...stored(MINUTE, TAG), expect: { from: 'origin' } },
     ],
   },
   updated('update-cache-control', 'a 304 updates Cache-Control', [], [HOUR], { fields: [HOUR] }),

@@ -1,5 +1,6 @@
 // Several responses for one URL, distinguished by Vary (RFC 9111 §4.1).
 import {
+  API_KEY,
   after,
   type ConformanceCase,
   FETCHED,
@@ -158,7 +159,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'required',
     "the client's own tags are sent too, and the client gets a 200 if the 304 names a variant that it does not have",
     {
-      request: [['if-none-match', '"mine"']],
+      request: [API_KEY, ['if-none-match', '"mine"']],
       origin: chooses(B, HOUR),
       expect: {
         from: 'validated',
@@ -185,7 +186,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'required',
     'a 304 that names a tag of the client only is forwarded, and changes nothing in the cache',
     {
-      request: [['if-none-match', '"mine"']],
+      request: [API_KEY, ['if-none-match', '"mine"']],
       origin: chooses(['etag', '"mine"'], HOUR),
       expect: { from: 'origin', status: 304 },
     },
@@ -197,7 +198,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'required',
     'a 304 without a tag is not forwarded, because it may be about a stored variant',
     {
-      request: [['if-none-match', '"mine"']],
+      request: [API_KEY, ['if-none-match', '"mine"']],
       origin: chooses(null),
       expect: { from: 'origin', asked: 2, sent: [['if-none-match', '"mine", "b", "a"']] },
     },
@@ -218,7 +219,7 @@ const OFFERS: readonly ConformanceCase[] = [
     'chosen',
     'the tags of variants are not sent with a malformed If-None-Match of the client',
     {
-      request: [['if-none-match', 'mine']],
+      request: [API_KEY, ['if-none-match', 'mine']],
       expect: { from: 'origin', sent: [['if-none-match', 'mine']] },
     },
   ),
@@ -475,7 +476,8 @@ export const VARIANTS: readonly ConformanceCase[] = [
     title: 'a response without Vary is not served in place of variants that came after it',
     steps: [
       after(1, withRequest([foo('1')], stored(HOUR))),
-      withRequest([foo('2'), ['cache-control', 'no-cache']], stored(HOUR, ['vary', 'foo'])),
+      // An isolate may serve its copy of the first response for the staleness bound.
+      after(10, withRequest([foo('2'), ['cache-control', 'no-cache']], stored(HOUR, ['vary', 'foo']))),
       withRequest([foo('3')], FETCHED),
     ],
   },

@@ -1,43 +1,26 @@
-// Proves that the conformance cases can fail: each deliberate bug in the cache's decisions makes some of them fail.
+// Proves that the conformance cases can fail: each deliberate bug in the cache's decisions makes one of them fail.
 // @module-tag slow
-import { Worker } from 'node:worker_threads';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { checkMutant } from '../../../tools/simulate/mutants/plant.ts';
-import { DEVIATIONS } from '../deviations.ts';
+import { runMetered } from '../../support/run-metered.ts';
+import { DEPLOYMENT, type Differences, type Round } from '../deployment.ts';
 import { CACHE_MUTANTS } from './cache-mutants.ts';
+import { switchable } from './switchable.ts';
 
-interface Noticed {
-  /** Ids of the cases that fail without any mutant. */
-  readonly untouched: readonly string[];
-  /** Ids of the cases that fail, for each mutant. */
-  readonly caught: readonly (readonly string[])[];
-}
-
-let noticed: Noticed = { untouched: [], caught: [] };
+let untouched: Differences | undefined;
+let mutated: Differences[];
 
 beforeAll(async () => {
-  for (const mutant of CACHE_MUTANTS) checkMutant(mutant);
-  const thread = new Worker(new URL('./mutant-thread.ts', import.meta.url), {
-    workerData: { mutants: CACHE_MUTANTS },
-  });
-  noticed = await new Promise((resolve, reject) => {
-    thread.once('message', resolve);
-    thread.once('error', reject);
-  });
-  await thread.terminate();
-  // It only computes, so a slow machine takes longer. The limit is against a run that hangs.
-}, 3_600_000);
+  const ids = CACHE_MUTANTS.map(({ caughtBy }) => caughtBy);
+  const rounds: Round[] = [{ ids }, ...ids.map((id, mutant) => ({ ids: [id], mutant }))];
+  const deployment = { ...DEPLOYMENT, plugins: [switchable(CACHE_MUTANTS)] };
+  [untouched, ...mutated] = await runMetered<Differences[]>(deployment, 'rounds', rounds);
+});
 
-describe('the conformance cases', () => {
-  it('pass without a deliberate bug, except for the known deviations', () => {
-    expect(noticed.untouched).toEqual(Object.keys(DEVIATIONS));
-  });
-
-  it.each(CACHE_MUTANTS.map(({ name }, i) => [name, i] as const))(
-    'detect this deliberate bug: %s',
-    (_name, i) => {
-      const untouched = new Set(noticed.untouched);
-      expect(noticed.caught[i]?.filter((id) => !untouched.has(id))).not.toEqual([]);
-    },
-  );
+describe('the conformance cases detect this deliberate bug', () => {
+  for (const [i, { name, caughtBy }] of CACHE_MUTANTS.entries()) {
+    it(name, () => {
+      expect(untouched?.[caughtBy]).toEqual([]);
+      expect(mutated[i]?.[caughtBy]).toContainEqual(expect.stringMatching(/^step \d/));
+    });
+  }
 });
