@@ -1,4 +1,5 @@
 // One request as a line of the access log: JSON, with the names that `npm run bench -- replay` and common tools read.
+import type { Wait } from '../cache/coalescing/wait-outcomes.ts';
 import { compileGlob, isPattern } from '../glob.ts';
 import { type Fields, fieldValue, linesByName } from '../http/fields.ts';
 import { safeJson } from '../text/plain-text.ts';
@@ -24,6 +25,7 @@ export interface LoggedRequest {
   /** Number of requests sent to backends. */
   readonly attempts: number;
   readonly cache: string;
+  readonly wait?: Wait | null | undefined;
   /** The request headers, as the client sent them. */
   readonly fields: Fields;
 }
@@ -45,7 +47,7 @@ export class AccessLines {
    * O(length).
    */
   formatLine(request: LoggedRequest, { query, headers }: LoggedFields, sampleRatio = 1): string {
-    const { url, status, bytes, durationMs, attempts, fields, rewrittenTo } = request;
+    const { url, status, bytes, durationMs, attempts, fields, rewrittenTo, wait } = request;
     const [, scheme = '', host = '', target = ''] = URL_PARTS.exec(url) ?? [];
     const isWhole = query.includes('*');
     const path = isWhole ? target || '/' : redactUrl(target, query);
@@ -57,7 +59,8 @@ export class AccessLines {
       `"method":"${text.method}","scheme":"${scheme}","host":"${text.host}","path":"${text.path}",` +
       `"status":${status},"bytes":${Number.isFinite(bytes) ? bytes : null},"durationMs":${durationMs},` +
       `"route":"${text.route}","pool":"${text.pool}","backend":"${text.backend}",` +
-      `"attempts":${attempts},"cache":"${text.cache}"${sampleRatio < 1 ? `,"sampleRatio":${sampleRatio}` : ''}`;
+      `"attempts":${attempts},"cache":"${text.cache}"${sampleRatio < 1 ? `,"sampleRatio":${sampleRatio}` : ''}` +
+      (wait ? `,"waitMs":${wait.ms},"waitOutcome":"${wait.outcome}"` : '');
     const traceparent = fieldValue(fields, 'traceparent');
     const routed =
       rewrittenTo === undefined

@@ -1,6 +1,8 @@
 // Schemas and types of the admin API's responses that explain how the edge routes, caches and balances a request.
 // `Explained` is a dry run for a described request (`POST explain`); `Explanation` is the trace of a real one.
+
 import * as z from 'zod';
+import { WAIT_OUTCOMES, type WaitOutcome } from '../cache/coalescing/wait-outcomes.ts';
 import type { Infer } from './common.ts';
 import { notCachedCountsSchema } from './diagnostics.ts';
 
@@ -65,7 +67,14 @@ const decisionFields = {
   cacheKey: z.string().nullable(),
   slot: z.int().nullable(),
   shard: z.int().nullable(),
-  cache: z.object({ decision: z.string(), reason: z.string() }),
+  cache: z.object({
+    decision: z.string(),
+    reason: z.string(),
+    wait: z
+      .object({ ms: z.number(), outcome: z.enum(Object.keys(WAIT_OUTCOMES) as WaitOutcome[]) })
+      .optional()
+      .describe("How long a real request waited for another request's fetch, and why the wait ended."),
+  }),
   notCached: z
     .object({
       scope: z

@@ -36,7 +36,10 @@ export function selectingFieldsOf(
   const coding = codingOf(response);
   const isNegotiated = coding !== null && isAcceptable(coding, accepted);
   // nginx compresses without Vary by default.
-  const isImplied = coding !== null && (variesByCoding || (isNegotiated && coding !== 'identity'));
+  // A redirect is not compressed, but is a variant beside the page's only if it varies by the same headers.
+  const isImplied = variesByCoding
+    ? coding !== null || names.length > 0
+    : isNegotiated && coding !== 'identity';
   const all = isImplied && !names.includes(ACCEPT_ENCODING) ? [...names, ACCEPT_ENCODING].sort() : names;
   const selecting = selectingFields(all, request);
   if (!isNegotiated) return selecting;

@@ -10,7 +10,15 @@ import { knownWrite } from './primary/known-writes.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
 import { isPaused, pauseWrites } from './primary/write-throttle.ts';
-import { grantLease, recordFailedFetch, releaseLease, renewLease, tokenOf } from './reads/leases.ts';
+import {
+  admitFill,
+  confirmLease,
+  grantLease,
+  recordFailedFetch,
+  releaseLease,
+  renewLease,
+  tokenOf,
+} from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
 import { handleRead, notPrimary } from './reads/reads.ts';
@@ -19,7 +27,7 @@ import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
 import type { BoundUpdate, ClientRequest, Lease, NotReady } from './state/client-requests.ts';
 import { enqueue } from './state/command-queue.ts';
-import { storesTaggedEntry } from './state/commands.ts';
+import { type CommandOf, storesTaggedEntry } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
@@ -106,14 +114,17 @@ function handleClient(
       }
       const lease: Lease =
         request.type === 'token'
-          ? { type: 'granted', token: tokenOf(state, nowMs) }
-          : grantLease(state, primary, request.key, nowMs, request.asker, request.flight);
+          ? (confirmLease(step, primary, request.key, request.terms ?? {}) ?? {
+              type: 'granted',
+              token: tokenOf(state, nowMs),
+            })
+          : grantLease(step, primary, request.key, request.asker, request.terms);
       const bookmark = appliedPosition(state);
       reply(step, id, { type: 'lease', lease, bookmark, t: readTime(state, nowMs) });
       break;
     }
     case 'renew': {
-      const renewed = renewLease(state, primary, request.key, request.token, nowMs);
+      const renewed = renewLease(state, primary, request.key, request.token, nowMs, request.isResponding);
       reply(step, id, { type: 'renewed', renewed });
       break;
     }
@@ -218,7 +229,13 @@ function handleCommand(
     refuseAsFull(step, primary, id);
     return;
   }
+  if (command.type === 'fill' && !admitFill(step, primary, command)) item.command = asRefused(command);
   enqueue(primary, { item, bytes, clients: [id] });
+}
+
+/** Replicas of every release refuse a token of another group. The fill still ends its lease. */
+function asRefused(fill: CommandOf<'fill'>): CommandOf<'fill'> {
+  return { ...fill, token: { ...fill.token, groupId: '' } };
 }
 
 /**

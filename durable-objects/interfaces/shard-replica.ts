@@ -5,12 +5,14 @@
 import type { ExportConsistency } from '../../core/backup/export-lines.ts';
 import type { ShardLines } from '../../core/backup/shard-lines.ts';
 import type { FlightHint } from '../../core/cache/coalescing/flight-id.ts';
+import type { Verdict } from '../../core/cache/coalescing/verdicts.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import type { ReusePolicy } from '../../core/cache/policy.ts';
 import type { ByteRange } from '../../core/http/caching/ranges.ts';
 import type { SelectingFields } from '../../core/http/caching/vary.ts';
 import type { Fields } from '../../core/http/fields.ts';
+import type { FetchTiming } from '../../core/leases/overtaking.ts';
 import type { LoggedPurge } from '../../core/purging/rollback-detector.ts';
 import type { ReadRequirement } from '../../core/replication/client/read-level.ts';
 import type { FeedCursor } from '../../core/replication/reads/feed.ts';
@@ -19,6 +21,7 @@ import type { EntriesQuery, SeenEntries } from '../../core/replication/reads/rea
 import type {
   BoundUpdate,
   CacheValidity,
+  LeaseTerms,
   NotReady,
   PageEntry,
   PageQuery,
@@ -51,7 +54,8 @@ export interface SubmitRequest extends Addressed {
 }
 
 /** The parameters of a cache lookup. */
-export interface LookupQuery {
+/** Earlier releases ignore the terms of the lease. */
+export interface LookupQuery extends Pick<LeaseTerms, 'patienceMs' | 'skips' | 'confirms'> {
   /** Canonical cache key of the URL. */
   readonly key: string;
   readonly method: string;
@@ -79,6 +83,8 @@ export interface LookupQuery {
   readonly asker?: string | undefined;
   /** Selects the lease. Older releases ignore it. */
   readonly hint?: FlightHint | undefined;
+  /** What the caller knows about sharing this response. Older releases ignore it. */
+  readonly verdict?: Verdict | undefined;
   /** As in `KeyedRequest`. Older releases ignore it. */
   readonly validatedAfter?: number | undefined;
   /** True if the response is to be stored only when its URL is requested a second time. */
@@ -255,6 +261,12 @@ export interface LookupResult extends Aged {
   readonly takenBy?: FillToken | null;
   /** With `lease` or `takenBy`: the pool that failed a fetch of the key shortly before that lease was granted. */
   readonly failedPool?: string;
+  /** As in the `Lease` of core/replication. Earlier releases name no lease that a purge may concern. */
+  readonly mayBePurged?: boolean | undefined;
+  readonly timing?: FetchTiming | undefined;
+  readonly overtakes?: FillToken | undefined;
+  /** With `flight`: the primary's verdict for this request, or else its newest for the URL. */
+  readonly verdict?: Verdict | undefined;
   /** With `takenBy`: the primary has `awaitFill`. Earlier releases must be polled. */
   readonly holdsLookups?: boolean;
   /** The first miss of a URL whose response is stored only on a second request. No request waits for this fetch. */
@@ -448,6 +460,8 @@ export interface SpendReply extends Grant {
 }
 
 export interface Lease {
+  /** For a renewal: the response is arriving. */
+  readonly isResponding?: boolean | undefined;
   readonly key: string;
   readonly token: FillToken;
 }
@@ -492,8 +506,9 @@ export interface ShardReplicaRpc {
     token: FillToken,
     isRelayed?: boolean,
     more?: readonly Lease[],
+    isResponding?: boolean,
   ): Promise<void>;
-  /** Releases a lease whose fetch returned nothing storable. Earlier releases ignore `failedPool`. */
+  /** Releases a lease whose fetch returned nothing storable. Earlier releases ignore the last two arguments. */
   release(
     to: ReplicaAddress,
     key: string,
@@ -501,6 +516,7 @@ export interface ShardReplicaRpc {
     isRelayed?: boolean,
     more?: readonly Lease[],
     failedPool?: string,
+    verdict?: Verdict,
   ): Promise<void>;
   /** A backup has served these URLs (core/cache/admission/read-sample). Earlier releases do not have this call. */
   reportReads(urlHashes: readonly number[]): Promise<void>;

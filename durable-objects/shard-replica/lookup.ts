@@ -5,8 +5,8 @@
 
 import type { AdmissionDecision } from '../../core/cache/admission/admission.ts';
 import { isRangeRequest } from '../../core/cache/bypass.ts';
-import { expectedSelecting, flightIdOf } from '../../core/cache/coalescing/flight-id.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
+import type { VerdictTable } from '../../core/cache/coalescing/verdict-table.ts';
 import type { CacheDecision } from '../../core/cache/decision.ts';
 import { isLegacy, upgradeLegacy } from '../../core/cache/legacy-responses.ts';
 import { haveSameSource } from '../../core/cache/route-scope.ts';
@@ -23,7 +23,7 @@ import {
 import { storedWithTag } from '../../core/cache/storing/offer-variants.ts';
 import { siblingOf } from '../../core/cache/storing/supersede.ts';
 import { rangeBytes } from '../../core/http/caching/ranges.ts';
-import { haveSameNames, isSameSelection } from '../../core/http/caching/vary.ts';
+import { haveSameNames } from '../../core/http/caching/vary.ts';
 import { marksOfCopy } from '../../core/replication/state/change-marks.ts';
 import type { ClientReply, ClientRequest, LiveRow } from '../../core/replication/state/client-requests.ts';
 import type { Body } from '../../core/replication/state/commands.ts';
@@ -39,6 +39,7 @@ import type {
   TooLargeToShare,
 } from '../interfaces/shard-replica.ts';
 import { DeferredBody } from '../storage/row-codec.ts';
+import { type ChosenFlight, chooseFlight } from './choose-flight.ts';
 import { openBody } from './read-body.ts';
 import { refusalOf } from './refusal.ts';
 import type { RequestOutcome, RunningReplica } from './run-effects.ts';
@@ -58,6 +59,7 @@ export interface LookupStore {
   /** Records that the row served a lookup. Used rows are evicted later when space runs out. */
   recordUse(row: Pick<LiveRow, 'key' | 'variant' | 'bytes'>): void;
   readonly admission: Pick<ShardAdmission, 'admit' | 'recordRead'>;
+  readonly verdicts: VerdictTable;
 }
 
 /** The most bytes of bodies in a shared reply: for each, and for all together. */
@@ -175,6 +177,9 @@ export function freeOnceSent(outcomes: readonly LookupOutcome[]): void {
   if (bodies.length > 0) setTimeout(() => bodies.forEach(free), 0);
 }
 
+/** `withLease` takes the flight off again. */
+type Decided = LookupResult & { readonly chosenFlight?: ChosenFlight };
+
 function decide(
   replica: RunningReplica,
   reply: Extract<ClientReply, { type: 'rows' }>,
@@ -182,7 +187,7 @@ function decide(
   request: LookupQuery,
   nowMs: number,
   budget: BodyBudget | null,
-): LookupResult | TooLargeToShare {
+): Decided | TooLargeToShare {
   const { method, fields, keyParts, isAlias, fallback, policy, wantLease, tag, validatedAfter } = request;
   const { rows, bookmark, ageMs, boundMs } = reply;
   const candidates = rows.flatMap((row) => candidateOf(replica, row, request));
@@ -195,8 +200,10 @@ function decide(
   const chosen = index === null ? undefined : candidates[index];
   const isFresh = ({ freshUntilAt }: StoredResponse): boolean => freshUntilAt > nowMs;
   const hasFreshVariant = !(chosen && isFresh(chosen.stored)) && stored.some(isFresh);
-  const isLeased = wantLease && leaseTypeFor(decision, request) === 'lease';
-  const flight = isLeased && { flight: flightOf(request, decision, chosen?.stored, stored) };
+  const isLeased = wantLease && replica.state.primary !== null && leaseTypeFor(decision, request) === 'lease';
+  const flight = isLeased && {
+    chosenFlight: chooseFlight(store.verdicts, request, decision, chosen?.stored, stored, nowMs),
+  };
   if (chosen === undefined) {
     const hasSiblings = decision.type !== 'hit' && ['vary-miss', 'partial'].includes(decision.reason);
     const sibling = hasSiblings ? siblingOf(keyed, stored, nowMs) : undefined;
@@ -254,20 +261,6 @@ function decide(
     boundMs,
     copy: retentionTermsOf(replica, reply, request, chosen.row),
   };
-}
-
-/** Requests share a fetch if the same stored response is theirs, or will be. */
-function flightOf(
-  { keyParts, fields, hint }: LookupQuery,
-  decision: CacheDecision,
-  chosen: StoredResponse | undefined,
-  stored: readonly StoredResponse[],
-): string {
-  const siblings = stored.filter((other) => isSameSelection(other.keyParts, keyParts));
-  const selecting =
-    chosen?.vary ?? (siblings.length > 0 ? expectedSelecting(siblings, fields) : hint?.selecting);
-  const isReload = 'forward' in decision && decision.forward === 'request';
-  return flightIdOf({ keyParts, selecting, round: hint?.round, isReload });
 }
 
 /** Computes for how long the edge may keep the result in its memory. `row` is the one that the reply contains. */
@@ -341,11 +334,13 @@ function candidateOf(
 
 /**
  * What the caller needs to store what it will fetch; null if it will not store it. The response to a POST or to a
- * request for one range is of little use to others, so no request waits for it.
+ * request for one range is of little use to others, so no request waits for it, unless it may store the head of a sliced
+ * file. Edges of earlier releases take a lock for that.
  */
 function leaseTypeFor(decision: CacheDecision, request: LookupQuery): 'lease' | 'token' | null {
   if (request.method === 'POST') return 'token';
-  const leaseType = isRangeRequest(request) ? 'token' : 'lease';
+  const mayStoreHead = request.policy.maxSlicedBytes !== undefined && request.patienceMs !== undefined;
+  const leaseType = isRangeRequest(request) && !mayStoreHead ? 'token' : 'lease';
   switch (decision.type) {
     case 'hit':
       return isRefreshed(decision, request) ? leaseType : null;
@@ -372,13 +367,15 @@ function isRefreshed(decision: CacheDecision, request: LookupQuery): boolean {
 function withLease(
   replica: RunningReplica,
   type: 'lease' | 'token',
-  { key, asker: requester }: LookupQuery,
-  result: LookupResult,
+  { key, asker, confirms }: LookupQuery,
+  { chosenFlight, ...decided }: Decided,
   resolve: (lookup: LookupOutcome) => void,
 ): void {
-  const { flight } = result;
+  const result = chosenFlight
+    ? { ...decided, flight: chosenFlight.terms.flight, verdict: chosenFlight.verdict }
+    : decided;
   replica.requestThen(
-    type === 'lease' ? { type, key, asker: requester, flight } : { type, key },
+    type === 'lease' ? { type, key, asker, terms: chosenFlight?.terms } : { type, key, terms: { confirms } },
     (outcome) => {
       // A backup replica can serve what it holds, but only the primary grants leases, so the caller must go there.
       if (outcome.type === 'replied' && outcome.reply.type === 'not-primary') {
@@ -390,9 +387,9 @@ function withLease(
         resolve({ ...result, isLeaseUnknown: true });
         return;
       }
-      const { type, token, ...failure } = outcome.reply.lease;
+      const { type, token, ...details } = outcome.reply.lease;
       const lease = type === 'granted' ? { lease: token } : { takenBy: token, holdsLookups: true };
-      resolve({ ...result, ...lease, ...failure });
+      resolve({ ...result, ...lease, ...details });
     },
   );
 }

@@ -2,6 +2,7 @@
 // singleton that stores the shard map), boots the replication core, and restarts the object after a failure. Nothing is
 // served before these steps, in this order.
 
+import { VerdictTable } from '../../core/cache/coalescing/verdict-table.ts';
 import { RollbackDetector } from '../../core/purging/rollback-detector.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
@@ -9,6 +10,7 @@ import { within } from '../../runtime/waiting.ts';
 import type { EdgeHeader, ReplicaAddress } from '../interfaces/shard-replica.ts';
 import { directoryOf, type EnvWith, recordEvents } from '../shared/other-objects.ts';
 import { SqliteCrawlJournal } from '../storage/crawl-journal.ts';
+import { readFact, writeFact } from '../storage/fact-table.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
@@ -48,6 +50,7 @@ export class ReplicaHost {
   readonly onlyCopy: RollbackDetector;
   readonly watchers: Watchers;
   readonly admission: ShardAdmission;
+  readonly verdicts: VerdictTable;
   readonly fillWaiters = new FillWaiters();
   readonly work = new WorkCount();
   readonly #parts: ReplicaHostParts;
@@ -80,6 +83,10 @@ export class ReplicaHost {
     this.#newestVersions = new NewestVersions(() => directoryOf(env).newest());
     this.#capacityReporter = new CapacityReporter(async (groupId) => directoryOf(env).reportCrowded(groupId));
     this.#evictions = new EvictionReport((event) => ctx.waitUntil(recordEvents(env, [event])));
+    this.verdicts = new VerdictTable({
+      read: () => readFact(sql, 'verdicts'),
+      write: (text) => writeFact(sql, 'verdicts', text),
+    });
     this.admission = new ShardAdmission(this.store, new SqliteCrawlJournal(sql), {
       shard: () => this.store.head()?.identity.shard ?? 0,
       record: (event) => ctx.waitUntil(recordReplicaEvent(env, this.store.head()?.identity.groupId, event)),

@@ -4,6 +4,7 @@
 
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
+import type { Verdict } from '../../core/cache/coalescing/verdicts.ts';
 import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';
 import { heldTotals } from '../../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
@@ -91,6 +92,7 @@ export class Replica {
       hasChunk: (hash) => this.#store.hasChunk(hash),
       recordUse: (row) => this.#store.recordUse(row),
       admission: this.#host.admission,
+      verdicts: this.#host.verdicts,
     };
     this.#settler = new Settler({
       namespace: env.SHARD_REPLICA,
@@ -235,8 +237,9 @@ export class Replica {
     token: FillToken,
     isRelayed = false,
     more: readonly Lease[] = [],
+    isResponding = false,
   ): Promise<void> {
-    await this.#updateLeases('renew', to, [{ key, token }, ...more], isRelayed);
+    await this.#updateLeases('renew', to, [{ key, token, isResponding }, ...more], isRelayed);
   }
 
   async release(
@@ -246,9 +249,10 @@ export class Replica {
     isRelayed = false,
     more: readonly Lease[] = [],
     failedPool?: string,
+    verdict?: Verdict,
   ): Promise<void> {
-    this.#host.admission.recordUncacheable(key);
-    await this.#updateLeases('release', to, [{ key, token }, ...more], isRelayed, failedPool);
+    if (verdict?.outcome !== 'shared') this.#host.admission.recordUncacheable(key);
+    await this.#updateLeases('release', to, [{ key, token }, ...more], isRelayed, failedPool, verdict);
   }
 
   async reportReads(urlHashes: readonly number[]): Promise<void> {
@@ -262,18 +266,19 @@ export class Replica {
     leases: readonly [Lease, ...Lease[]],
     isRelayed: boolean,
     failedPool?: string,
+    verdict?: Verdict,
   ): Promise<void> {
     const ready = this.#host.bootIfRegistered() ?? (await this.#host.register(to));
     if (ready.type !== 'ready') return;
-    const [outcome] = await ready.replica.requestAll(
-      leases.map(({ key, token }) => ({ type, key, token, failedPool })),
-    );
+    if (verdict && ready.replica.state.primary)
+      this.#host.verdicts.remember(leases[0].key, verdict, Date.now());
+    const [outcome] = await ready.replica.requestAll(leases.map((lease) => ({ ...lease, type, failedPool })));
     if (isRelayed || outcome?.type !== 'replied' || !isForPrimary(outcome.reply)) return;
-    const [{ key, token }, ...more] = leases;
+    const [{ key, token, isResponding }, ...more] = leases;
     await relayToPrimary(ready, async (primary, address) => ({
       done: await (type === 'renew'
-        ? primary.renew(address, key, token, true, more)
-        : primary.release(address, key, token, true, more, failedPool)),
+        ? primary.renew(address, key, token, true, more, isResponding)
+        : primary.release(address, key, token, true, more, failedPool, verdict)),
     }));
   }
 

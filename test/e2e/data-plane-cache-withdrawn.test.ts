@@ -1,7 +1,7 @@
 // What a revalidation does to the stored response: a stale one is removed if the page is withdrawn for everybody, and
 // one failure serves all waiting requests.
 import { describe, expect, it } from 'vitest';
-import { RETRY_DELAY_MS } from '../../core/cache/coalescing/background-fills.ts';
+import { RETRY_DELAY_MS } from '../../core/cache/coalescing/url-state.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { defaultWorld } from '../support/product.ts';
 import { BOUND_MS, FRESH, response, STALE, staleSite } from '../support/stale-site.ts';

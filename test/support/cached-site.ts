@@ -1,11 +1,11 @@
 // The fixture of the end-to-end cache tests: two edges in front of two mock origins, with a route for each cache
 // policy.
+
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { WAIT_LIMITS } from '../../core/cache/coalescing/flight-waiter.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { RunningOrigin } from '../../origin-mock/start-origin.ts';
 import { type EdgeRequest, requestEdge } from '../e2e/request-edge.ts';
-import { type Product, startProduct } from './product.ts';
+import { type Product, startProduct, TEST_PATIENCE_MS } from './product.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** Starts the product before the tests of the calling file, and stops it after them. */
@@ -61,7 +61,7 @@ export function cachedSite() {
           .ledger.entries({ on: path })
           .filter(({ outcome }) => outcome === 'pending').length;
       // A coalesced request also goes to the origin once its wait times out.
-      await waitUntil(() => held() === responses.length, { timeoutMs: WAIT_LIMITS.waitMs - 1_000 }).catch(
+      await waitUntil(() => held() === responses.length, { timeoutMs: TEST_PATIENCE_MS - 1_000 }).catch(
         () => {},
       );
       const concurrent = held();

@@ -34,6 +34,9 @@ const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
 /** If a seed is set, workerd is paused at random times. */
 const STALLS_SEED = process.env.ROUNDEL_TEST_STALLS;
 
+/** A busy machine must not make a fetch overdue. The real deadlines are tested in virtual time (test/scenarios). */
+export const TEST_PATIENCE_MS = 15_000;
+
 /** Returns the request headers that set the client's address in the default world. */
 export const fromClient = (ip: string): Record<string, string> =>
   defaultWorld === 'plain' ? { 'CF-Connecting-IP': ip } : { [CLIENT_FIELD]: JSON.stringify({ ip }) };
@@ -121,7 +124,7 @@ export async function startProduct(options: ProductOptions = {}): Promise<Produc
     Object.entries(options.services ?? {}).map(async ([name, to]) => [name, (await network?.bind(to)) ?? to]),
   );
   const log: string[] = [];
-  const given = { ROUNDEL_ADMIN_TOKEN: TEST_ADMIN_TOKEN, ...env };
+  const given = { ROUNDEL_ADMIN_TOKEN: TEST_ADMIN_TOKEN, ROUNDEL_PATIENCE_MS: `${TEST_PATIENCE_MS}`, ...env };
   const variables = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== ''));
 
   let state: StateFolder | null = null;

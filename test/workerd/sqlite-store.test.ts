@@ -3,6 +3,7 @@
 import { runInDurableObject } from 'cloudflare:test';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { VerdictTable } from '../../core/cache/coalescing/verdict-table.ts';
 import type { Command, FillToken } from '../../core/replication/state/commands.ts';
 import { commandDigest } from '../../core/replication/state/digest.ts';
 import { DEFAULT_LIMITS } from '../../core/replication/state/limits.ts';
@@ -473,6 +474,7 @@ describe('a store whose space runs out', () => {
       const parts = {
         chunk: store.chunk.bind(store),
         recordUse: store.recordUse.bind(store),
+        verdicts: new VerdictTable({ read: () => null, write() {} }),
         admission: new ShardAdmission(
           store,
           { read: () => [], append() {} },

@@ -1,10 +1,12 @@
 // The cache's step of the request path: serves a hit, or passes the miss on. On a miss the request may hold the lease,
 // the shard's permission to fetch and store the response, while other requests for it wait inside their lookup.
+
 import { isSliced } from '../../core/cache/storing/slices.ts';
+import { discard } from '../../runtime/discard.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { retestFallenPools } from './attempts/retest.ts';
-import { cacheDecisionOf } from './cache/cache-result.ts';
+import { type CacheHit, type CacheResult, cacheDecisionOf } from './cache/cache-result.ts';
 import { refreshInBackground } from './cache/fill/refresh.ts';
 import { lookUpInCache } from './cache/lookup/tiered-lookup.ts';
 import { respondFromCache } from './cache/response/build-response.ts';
@@ -25,13 +27,17 @@ export function serveFromCache(
   // Even a hit may be the page of a fallback pool.
   retestFallenPools(ctx);
   const lookup = lookUpInCache(ctx);
-  return thenSync(lookup, (cached) => {
-    state.record?.recordCacheDecision(cacheLocationOf(ctx), cacheDecisionOf(method, cached));
+  return thenSync(lookup, function serve(cached: CacheResult): HandlerResult | Promise<HandlerResult> {
+    state.record?.recordCacheDecision(cacheLocationOf(ctx), {
+      ...cacheDecisionOf(method, cached),
+      ...(state.wait && { wait: state.wait }),
+    });
     // The client has sent `only-if-cached`.
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
     if (cached.type === 'shed') return shedError(edge);
-    if (cached.type !== 'hit')
-      return slicing === null ? onMiss(ctx, cached, null) : slicing.serveMiss(cached);
+    if (cached.type === 'forward' && cached.waitOn)
+      return firstOf(ctx, onMiss(ctx, cached, slicing), cached.waitOn(), serve);
+    if (cached.type !== 'hit') return onMiss(ctx, cached, slicing);
     refreshInBackground(ctx, cached);
     const { stored, ttlSeconds, collapsed = false } = cached;
     if (slicing !== null && isSliced(stored))
@@ -40,6 +46,23 @@ export function serveFromCache(
     freeCopiedBody(cached);
     return response;
   });
+}
+
+/** If the overtaken fetch wins, the request's own goes on as if its client had left. */
+async function firstOf(
+  { state, executionCtx }: RequestContext,
+  own: Promise<HandlerResult>,
+  overtaken: Promise<CacheResult>,
+  serve: (hit: CacheHit) => HandlerResult | Promise<HandlerResult>,
+): Promise<HandlerResult> {
+  const first = await Promise.race([own.then(() => null), overtaken]);
+  if (first?.type !== 'hit') {
+    executionCtx.waitUntil(overtaken.then((late) => late.type === 'hit' && discard(late.body)));
+    return own;
+  }
+  executionCtx.waitUntil(own.then((late) => late instanceof Response && discard(late.body)));
+  state.cache = 'hit';
+  return serve(first);
 }
 
 function slicingOf(ctx: RequestContext, onMiss: MissHandler): SlicedRequest | null {

@@ -2,9 +2,7 @@
 // creates the clock, the random source, and the components that last as long as the isolate.
 
 import { waitUntil } from 'cloudflare:workers';
-import { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
-import { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
-import { Flights } from '../../core/cache/coalescing/flights.ts';
+import { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
@@ -58,7 +56,6 @@ import { RateLimits } from './rate-limits.ts';
 import { SealedCache } from './sealed-cache.ts';
 import { SharedSnapshots } from './shared-snapshots.ts';
 import { createTargetMemory } from './target-memory.ts';
-import { UncacheableKeys } from './uncacheable-keys.ts';
 
 /** Longest wait for the key that checks a request's token. */
 const EXPLAIN_KEY_WAIT_MS = 1_000;
@@ -214,7 +211,6 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     warm: { since: Number.NEGATIVE_INFINITY, groups: new Map() },
     targetOf: createTargetMemory(),
     speculativeLookups: new SpeculativeLookupLimiter(),
-    uncacheable: new UncacheableKeys(now),
     unstableFiles: new UnstableFiles(),
     // Plain workerd has no limit on subrequests.
     slices: new SliceState(
@@ -224,16 +220,13 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     closedClients: new ClosedClients(env.ROUNDEL_CLOSED_CLIENTS),
-    flights: new Flights(),
-    bypassFetches: new BypassFetches(),
+    urls: new UrlStates(Number(env.ROUNDEL_PATIENCE_MS) || undefined),
     invalidations: new PendingInvalidations(),
     copyFreshness: new CopyFreshness(),
     refreshAhead: new RefreshAheadSchedule(),
     budget,
     loans,
     popularBodies: new PopularBodies(now),
-    backgroundFills: new BackgroundFills(),
-    confirmations: new BackgroundFills(),
     memory(bytesMax) {
       if (memory.bytesMax !== bytesMax) {
         memory = new MemoryTier(bytesMax);

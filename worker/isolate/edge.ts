@@ -1,8 +1,6 @@
 // The per-isolate services and state that the data plane and the control plane use. compose.ts builds them.
 
-import type { BackgroundFills } from '../../core/cache/coalescing/background-fills.ts';
-import type { BypassFetches } from '../../core/cache/coalescing/bypass-fetches.ts';
-import type { Flights } from '../../core/cache/coalescing/flights.ts';
+import type { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
@@ -37,7 +35,6 @@ import type { PoolSource } from './pool-registry.ts';
 import type { PopularBodies } from './popular-bodies.ts';
 import type { RateLimits } from './rate-limits.ts';
 import type { SealedCache } from './sealed-cache.ts';
-import type { UncacheableKeys } from './uncacheable-keys.ts';
 
 export type { SnapshotSource } from './config-snapshot.ts';
 export type { EdgeSnapshot } from './edge-snapshot.ts';
@@ -60,15 +57,13 @@ export interface Edge {
   /** Null if ROUNDEL_AFFINITY_SECRET is not set. */
   readonly affinitySigner: AffinitySigner | null;
   readonly speculativeLookups: SpeculativeLookupLimiter;
-  readonly uncacheable: UncacheableKeys;
   readonly unstableFiles: UnstableFiles;
   readonly slices: SliceState;
   readonly parts: PartLimiter;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly closedClients: ClosedClients;
-  readonly flights: Flights;
-  readonly bypassFetches: BypassFetches;
+  readonly urls: UrlStates;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;
@@ -85,9 +80,6 @@ export interface Edge {
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;
   readonly popularBodies: PopularBodies;
-  readonly backgroundFills: BackgroundFills;
-  /** Limits the requests that confirm that a page is withdrawn. */
-  readonly confirmations: BackgroundFills;
   /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: SuccessLog;

@@ -2,6 +2,7 @@
 // and store a key), fills (stores) and purges of single keys. If a shard's replica group replies `moved` during
 // resharding, the call is routed again by a newer shard map (router.ts).
 
+import type { Verdict } from '../../core/cache/coalescing/verdicts.ts';
 import type { Fields } from '../../core/http/fields.ts';
 import { isMapOutdated, readOptionsForShardMap } from '../../core/replication/client/bookmark-epoch.ts';
 import { createPurgesSeen } from '../../core/replication/client/purges-seen.ts';
@@ -248,12 +249,12 @@ export class CacheClient {
    * Renews the lease of a running fetch, since other requests wait for it. Renewals are batched: one call for each of a
    * thousand fetches would leave the shard no time for their fills. Never rejects.
    */
-  async renew(map: ShardMap, key: string, token: FillToken): Promise<void> {
+  async renew(map: ShardMap, key: string, token: FillToken, isResponding = false): Promise<void> {
     const group = groupOfKey(this.#router.newest(map), key);
     const open = this.#leaseRenewals.get(group.groupId);
     // An older batch has lost the request that was to send it.
     if (open && open.more.length < LEASE_RENEWALS_MAX && this.#now() - open.openedAt < RELEASE_DEADLINE_MS) {
-      open.more.push({ key, token });
+      open.more.push({ key, token, isResponding });
       return;
     }
     const batch = { more: [], openedAt: this.#now() };
@@ -261,18 +262,24 @@ export class CacheClient {
     await sleep(LEASE_RENEWALS_WAIT_MS);
     if (this.#leaseRenewals.get(group.groupId) === batch) this.#leaseRenewals.delete(group.groupId);
     await this.#caller.call(group, RELEASE_DEADLINE_MS, async (replica, to) => {
-      await replica.renew(to, key, token, false, batch.more);
+      await replica.renew(to, key, token, false, batch.more, isResponding);
       return { type: 'renewed' };
     });
   }
 
   /** Releases a lease. If this fails, the lease expires. */
-  async release(map: ShardMap, key: string, token: FillToken, failedPool?: string): Promise<void> {
+  async release(
+    map: ShardMap,
+    key: string,
+    token: FillToken,
+    failedPool?: string,
+    verdict?: Verdict,
+  ): Promise<void> {
     await this.#caller.call(
       groupOfKey(this.#router.newest(map), key),
       RELEASE_DEADLINE_MS,
       async (replica, to) => {
-        await replica.release(to, key, token, false, [], failedPool);
+        await replica.release(to, key, token, false, [], failedPool, verdict);
         return { type: 'released' };
       },
       { isAside: true },

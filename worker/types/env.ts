@@ -32,6 +32,8 @@ export interface Env {
   ROUNDEL_JURISDICTION?: string;
   /** The value of `limits.subrequests` on Cloudflare, which a Worker cannot read. Default: 10,000. */
   ROUNDEL_SUBREQUESTS?: string;
+  /** For tests that hold a response back: the time after which a fetch is overdue. */
+  ROUNDEL_PATIENCE_MS?: string;
   /** Path of the control plane. Default: "/_roundel". */
   ROUNDEL_PREFIX?: string;
   /** Signs alerts. */

@@ -202,7 +202,7 @@ export function evaluateResponse(
   // Events are live: only the origin can allow them to be replayed.
   const isReplayable = lifetime.from === 'response' && lifetime.ms > 0 && noCacheOn !== 'all';
   if (!isReplayable && isEventStream(fields)) return notStored('event-stream');
-  const bornAt = zeroAgeAt(fields, dateField, context);
+  const bornAt = zeroAgeAt(fields, dateField, context, lifetime.ms);
   const freshUntilAt = boundedFreshUntil(
     { ...context, status, fields, cacheControl, lifetime, bornAt },
     policy,
@@ -260,12 +260,19 @@ function isSharedAmongUsers(cacheControl: CacheControl, { ms }: Lifetime): boole
 
 /**
  * Returns the time at which the response's age was 0 (RFC 9111 §4.2.3). §4.2: `response_is_fresh = (freshness_lifetime
- * > current_age)`.
+ * > current_age)`. The RFC counts the origin's delay as age. Here that takes at most half of the TTL: a page that is
+ * slower than its TTL would never be fresh, and all its requests would reach an origin that is struggling already.
  */
-function zeroAgeAt(fields: Fields, dateField: number | null, context: ResponseContext): number {
+function zeroAgeAt(
+  fields: Fields,
+  dateField: number | null,
+  context: ResponseContext,
+  ttlMs: number,
+): number {
   const { requestedAt, receivedAt } = context;
   const ageSeconds = ageFieldSeconds(fields);
-  return receivedAt - initialAgeMs({ ageSeconds, dateAt: dateField, requestedAt, receivedAt });
+  const countedUntil = ttlMs > 0 ? Math.min(receivedAt, requestedAt + Math.floor(ttlMs / 2)) : receivedAt;
+  return receivedAt - initialAgeMs({ ageSeconds, dateAt: dateField, requestedAt, receivedAt: countedUntil });
 }
 
 /**

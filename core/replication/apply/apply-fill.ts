@@ -62,18 +62,30 @@ function affectsCachedCopies(step: Step, { t }: ApplyPoint, siblings: readonly R
   );
 }
 
+/** True if a purge by tag, by prefix or of everything has come after the token, or its stamp may be forgotten. */
+export function isOutdatedByPurge(
+  { state, store }: Step,
+  fill: Pick<Fill, 'key' | 'tags' | 'token'>,
+): boolean {
+  return isBelowFloor(state, fill) || isPurgedSince(state.overlay, store, fill, fill.token);
+}
+
+function isBelowFloor({ floor, head }: Step['state'], { token }: Pick<Fill, 'token'>): boolean {
+  return isNewer(floor, token) || isNewer(head.fillFloor, token);
+}
+
 function rejectionReason(
   step: Step,
   point: ApplyPoint,
   fill: Fill,
   siblings: readonly RowHead[],
 ): FillRefusal | null {
-  const { identity, overlay, head, floor } = step.state;
+  const { identity, overlay } = step.state;
   const { token, key } = fill;
   if (token.groupId !== identity.groupId) return 'foreign-group';
   if (point.t < token.t) return 'time-went-back';
   if (point.t - token.t > TOMBSTONE_TTL_MS) return 'token-expired';
-  if (isNewer(floor, token) || isNewer(head.fillFloor, token)) return 'token-below-floor';
+  if (isBelowFloor(step.state, fill)) return 'token-below-floor';
   const tombstone = readTombstone(overlay, step.store, key);
   if (tombstone !== undefined && isNewer(tombstone.stamp, token)) return 'purged-since-token';
   if (isPurgedSince(overlay, step.store, fill, token)) return 'purged-since-token';

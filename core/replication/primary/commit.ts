@@ -7,7 +7,7 @@ import { boundMaxMsOf, boundMsOf } from '../apply/apply-bound.ts';
 import { leavesStamp } from '../apply/apply-purge.ts';
 import { reportReadmitted } from '../apply/apply-readmission.ts';
 import { markFreshAsOf } from '../reads/freshness.ts';
-import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';
+import { releaseLease, revokeCoveredLeases, revokeLease } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
 import { isCededBy } from '../state/ceded.ts';
@@ -285,7 +285,7 @@ function updateLeases(primary: PrimaryState, command: Command, entry: LogEntry):
       break;
     case 'purge':
       if (command.selector.type === 'url') revokeLease(primary, command.selector.key, entry);
-      else if (command.selector.type !== 'namespace') revokeOlderLeases(primary, entry);
+      else if (command.selector.type !== 'namespace') revokeCoveredLeases(primary, command.selector, entry);
       break;
     case 'cede':
       for (const key of primary.leases.keys()) if (isCededBy(command.upTo, key)) primary.leases.delete(key);

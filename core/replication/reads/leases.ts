@@ -2,54 +2,142 @@
 // memory and only save the origin work. Whether a fill is accepted never depends on them (apply-fill). Source: Nishtala
 // et al. 2013, §3.2.1.
 
-import type { Lease } from '../state/client-requests.ts';
-import type { FillToken } from '../state/commands.ts';
+import { fetchIdOf } from '../../leases/lease.ts';
+import { timingOf } from '../../leases/overtaking.ts';
+import { setBounded } from '../../set-bounded.ts';
+import { hashKey } from '../../sharding/key-hash.ts';
+import { isOutdatedByPurge } from '../apply/apply-fill.ts';
+import { marksOfCopy, marksOfPurge } from '../state/change-marks.ts';
+import type { Lease, LeaseTerms } from '../state/client-requests.ts';
+import type { CommandOf, FillToken, PurgeSelector } from '../state/commands.ts';
 import { groupTime, toLocalTime } from '../state/group-time.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { FailedFetch, HeldLease, KeyLeases, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
+import type { Step } from '../state/step.ts';
 import { isNewer, sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 
 /** Leases that are granted this soon after a failed fetch report it. */
 export const FAILURE_MEMORY_MS = 5_000;
 /** Beyond this many leases of one key, the oldest is forgotten. */
 const FLIGHTS_MAX = 64;
+const LAST_FILLS_MAX = 4_096;
 /** How long new leases of a key share the log position of a running one. Their fills have that much less time. */
 const SHARED_POSITION_MS = 10_000;
 
 /**
- * Gives at most one unexpired lease for each key and flight. If a reply is lost or late, the same requester retries and
- * gets the same lease again, since no other request has it. Amortized O(leases of the key).
+ * Gives one lease for each key and flight, and another whenever those are overdue. If a reply is lost or late, the same
+ * requester retries and gets the same lease again, since no other request has it. Amortized O(leases of the key).
  */
 export function grantLease(
-  state: ReplicaState,
+  step: Step,
   primary: PrimaryState,
   key: string,
-  nowMs: number,
   requester: string | null = null,
-  flight = '',
+  terms: LeaseTerms = {},
 ): Lease {
-  const { leases } = primary;
+  const { state, nowMs } = step;
+  const { leases, newestPurge } = primary;
   const { leaseMs, leasesMax } = state.limits;
+  const { flight = '', kind = 0, patienceMs, skips } = terms;
+  const confirmed = confirmLease(step, primary, key, terms);
+  if (confirmed !== null) return confirmed;
+  // An edge of an earlier release takes any lease that it is shown as proof that there was no purge.
+  if (patienceMs === undefined)
+    endLeases(primary, key, (lease) => lease.flight === flight && isNewer(newestPurge, lease.token));
   const ofKey = leases.get(key);
-  const held = ofKey?.held.find((lease) => lease.flight === flight);
-  const isOvertaken = held !== undefined && isNewer(primary.newestPurge, held.token);
-  if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs))
-    return leaseFor(held, requester);
-  const others = (ofKey?.held ?? []).filter(
-    (lease) =>
-      lease !== held && isUnexpired(lease, nowMs, leaseMs) && !isNewer(primary.newestPurge, lease.token),
+  const held = ofKey?.held.filter((lease) => isUnexpired(lease, nowMs, leaseMs)) ?? [];
+  const skipped =
+    skips === 'all' ? held.length : 1 + held.findIndex(({ token }) => fetchIdOf(token) === skips);
+  const rivals = held.slice(skipped).filter((lease) => lease.flight === flight);
+  const own = held.find(
+    (lease) => requester !== null && lease.requester === requester && lease.flight === flight,
   );
-  const token =
-    ofKey && others.length > 0 ? tokenBeside(ofKey.latest, tokenOf(state, nowMs)) : tokenOf(state, nowMs);
+  if (own !== undefined) return describe(step, primary, key, terms, 'granted', own, rivals);
+  const taken = rivals[0] && describe(step, primary, key, terms, 'taken', rivals[0], rivals);
+  if (taken && (taken.timing?.overtakeInMs ?? Infinity) > 0) return taken;
+  const newest = tokenOf(state, nowMs);
+  const isBeside = ofKey !== undefined && held.length > 0 && !isNewer(newestPurge, ofKey.latest);
+  const token = isBeside ? tokenBeside(ofKey.latest, newest) : newest;
+  const failed = primary.failedFetches.get(key);
+  const failedPool = failed !== undefined && isRecent(failed, nowMs) ? failed.pool : undefined;
+  const granted = {
+    flight,
+    kind,
+    token,
+    beganAt: nowMs,
+    until: nowMs + leaseMs,
+    isResponding: false,
+    requester,
+    failedPool,
+  };
   // Deleted first, so that the map stays in the order of granting: the oldest lease goes when there are too many.
   leases.delete(key);
-  const failed = primary.failedFetches.get(key);
-  const failure = failed !== undefined && isRecent(failed, nowMs) ? { failedPool: failed.pool } : null;
-  const granted = { flight, token, until: nowMs + leaseMs, requester, ...failure };
-  leases.set(key, { latest: token, held: [...others, granted].slice(-FLIGHTS_MAX) });
+  leases.set(key, { latest: token, held: [...held, granted].slice(-FLIGHTS_MAX) });
   dropOldest(leases, nowMs, leaseMs, leasesMax);
-  return { type: 'granted', token, ...failure };
+  return describe(step, primary, key, terms, 'granted', granted, [...rivals, granted]);
+}
+
+/** Returns the lease that `confirms` names, unless it has ended or a purge concerns its response. */
+export function confirmLease(
+  step: Step,
+  primary: PrimaryState,
+  key: string,
+  terms: LeaseTerms,
+): Lease | null {
+  if (terms.confirms === undefined) return null;
+  const { fetchId, tags } = terms.confirms;
+  const held = primary.leases.get(key)?.held ?? [];
+  const lease = held.find(({ token }) => fetchIdOf(token) === fetchId);
+  if (lease === undefined || !isUnexpired(lease, step.nowMs, step.state.limits.leaseMs)) return null;
+  const rivals = held.filter(({ flight }) => flight === lease.flight);
+  const taken = describe(step, primary, key, terms, 'taken', lease, rivals);
+  if (!taken.mayBePurged || tags === undefined) return taken;
+  if (!isOutdatedByPurge(step, { key, tags, token: lease.token })) return { ...taken, mayBePurged: false };
+  endLeases(primary, key, (other) => other === lease);
+  return null;
+}
+
+function describe(
+  { nowMs }: Step,
+  { newestPurge, lastFills }: PrimaryState,
+  key: string,
+  { patienceMs, expectedMs = lastFills.get(hashKey(key))?.tookMs, kind, isReload }: LeaseTerms,
+  type: Lease['type'],
+  { token, failedPool }: HeldLease,
+  rivals: readonly HeldLease[],
+): Lease {
+  return {
+    type,
+    token,
+    ...(failedPool !== undefined && { failedPool }),
+    ...(type === 'granted' && rivals[0]?.token !== token && { overtakes: rivals[0]?.token }),
+    ...(isNewer(newestPurge, token) && { mayBePurged: true }),
+    ...(patienceMs !== undefined && {
+      timing: timingOf(rivals, { patienceMs, expectedMs, kind, isReload }, nowMs),
+    }),
+  };
+}
+
+/**
+ * Call it before a fill is logged. Returns false if a fetch that began later has stored the variant, which the tokens of
+ * parallel fetches do not show.
+ */
+export function admitFill({ state, nowMs }: Step, primary: PrimaryState, fill: CommandOf<'fill'>): boolean {
+  const { key, token, tags } = fill;
+  const { lastFills } = primary;
+  const lease = primary.leases.get(key)?.held.find((held) => isOf(held, token));
+  const beganAt = lease?.beganAt ?? toLocalTime(state, token.t);
+  const [ofKey, ofVariant] = [hashKey(key), hashKey(`${fill.variant} ${key}`)];
+  const rival = lastFills.get(ofVariant);
+  // A time in the future is that of a clock that has been set back.
+  if (!fill.purges && rival?.op === token.op && beganAt < rival.beganAt && rival.beganAt <= nowMs)
+    return false;
+  const tookMs = lease === undefined || lease.isResponding ? 0 : nowMs - beganAt;
+  const last = { op: token.op, beganAt, tookMs, marks: tags.length > 0 ? marksOfCopy(fill) : undefined };
+  for (const hash of [ofKey, ofVariant]) setBounded(lastFills, hash, last, LAST_FILLS_MAX);
+  if (lease !== undefined) lease.isResponding = true;
+  return true;
 }
 
 /**
@@ -58,14 +146,6 @@ export function grantLease(
  */
 function tokenBeside(latest: FillToken, newest: FillToken): FillToken {
   return newest.t - latest.t < SHARED_POSITION_MS ? { ...latest, t: latest.t - 1 } : newest;
-}
-
-function leaseFor({ token, requester: holder, failedPool }: HeldLease, requester: string | null): Lease {
-  return {
-    type: requester !== null && requester === holder ? 'granted' : 'taken',
-    token,
-    ...(failedPool !== undefined && { failedPool }),
-  };
 }
 
 /**
@@ -91,17 +171,19 @@ export function renewLease(
   key: string,
   token: FillToken,
   nowMs: number,
+  isResponding = false,
 ): boolean {
   const { leases } = primary;
   const { leaseMs } = state.limits;
   const ofKey = leases.get(key);
   const held = ofKey?.held.find((lease) => isOf(lease, token));
-  if (ofKey === undefined || held === undefined || isNewer(primary.newestPurge, token)) return false;
+  if (ofKey === undefined || held === undefined) return false;
   if (!isUnexpired(held, nowMs, leaseMs)) return false;
   const endsAt = toLocalTime(state, token.t + TOMBSTONE_TTL_MS);
   leases.delete(key);
-  const renewed = { ...held, until: Math.min(nowMs + leaseMs, endsAt) };
-  leases.set(key, { ...ofKey, held: ofKey.held.map((lease) => (lease === held ? renewed : lease)) });
+  leases.set(key, ofKey);
+  held.until = Math.min(nowMs + leaseMs, endsAt);
+  held.isResponding ||= isResponding;
   return true;
 }
 
@@ -113,12 +195,17 @@ export function leaseEndsAt(
   nowMs: number,
 ): number | null {
   const held = primary?.leases.get(key)?.held.find((lease) => isOf(lease, token));
-  if (primary === null || held === undefined) return null;
-  return isUnexpired(held, nowMs, limits.leaseMs) && !isNewer(primary.newestPurge, token) ? held.until : null;
+  return held !== undefined && held.flight !== null && isUnexpired(held, nowMs, limits.leaseMs)
+    ? held.until
+    : null;
 }
 
-/** Ends the lease of this token. Other leases of the same key stay. */
+/** Ends the lease of this token. Nobody waits any longer for the fetches that it has overtaken. */
 export function releaseLease(primary: PrimaryState, key: string, token: FillToken): boolean {
+  const held = primary.leases.get(key)?.held ?? [];
+  const index = held.findIndex((lease) => isOf(lease, token));
+  for (const older of held.slice(0, Math.max(0, index)))
+    if (older.flight === held[index]?.flight) older.flight = null;
   return endLeases(primary, key, (lease) => isOf(lease, token));
 }
 
@@ -156,9 +243,21 @@ export function revokeLease(primary: PrimaryState, key: string, stamp: Viewstamp
   endLeases(primary, key, ({ token }) => isNewer(stamp, token));
 }
 
-/** A purge by anything but a URL may concern every running fetch, since their tags are not known yet. O(1). */
-export function revokeOlderLeases(primary: PrimaryState, { view, op }: Viewstamp): void {
+/**
+ * For a purge by anything but a URL. The tags of a running fetch are not known yet, so those of the key's last fill stand
+ * in for them, and `confirmLease` checks the real ones. O(leases × marks).
+ */
+export function revokeCoveredLeases(
+  primary: PrimaryState,
+  selector: PurgeSelector,
+  { view, op }: Viewstamp,
+): void {
   primary.newestPurge = { view, op };
+  const purged = marksOfPurge(selector);
+  for (const [key, ofKey] of primary.leases) {
+    ofKey.marks ??= primary.lastFills.get(hashKey(key))?.marks ?? marksOfCopy({ key, tags: [] });
+    if (ofKey.marks.some((mark) => purged.includes(mark))) revokeLease(primary, key, { view, op });
+  }
 }
 
 function isOf(held: HeldLease, token: FillToken): boolean {

@@ -33,7 +33,7 @@ const NO_SPAN: ReadSpan = { type: 'keys', keys: [] };
 /** `mayWait`: a backup may hold the read until it has applied what the session has seen. */
 export function handleRead(step: Step, id: number, request: Read, mayWait = true): void {
   const { state } = step;
-  const { key, lease, asker: requester = null, seenT } = request;
+  const { key, lease, asker: requester = null, terms, seenT } = request;
   const { primary } = state;
   if (state.isInstalling) {
     reply(step, id, { type: 'not-ready', reason: 'installing' });
@@ -47,7 +47,7 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
   const mayLease = primary !== null && isNormal(state);
   const isUnsure = rows?.length === 0 && mayLackEntry(step, key);
   if (rows !== null && !isUnsure && (mayLease || !wantsLease(lease, rows))) {
-    replyWithRows(step, { id, key, lease, requester, seenT }, rows);
+    replyWithRows(step, { id, key, lease, requester, terms, seenT }, rows);
   } else if (isUnsure && primary === null) {
     reply(step, id, { type: 'not-ready', reason: 'behind' });
   } else if (primary === null || isMajorityLost(state)) {
@@ -60,6 +60,7 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
       key,
       lease,
       requester,
+      terms,
       seenT,
       since: step.nowMs,
       round,
@@ -150,8 +151,9 @@ function replyWithRows(
     key,
     lease: leaseMode,
     requester,
+    terms: leaseTerms,
     seenT,
-  }: Pick<WaitingRead, 'id' | 'key' | 'lease' | 'requester' | 'seenT'>,
+  }: Pick<WaitingRead, 'id' | 'key' | 'lease' | 'requester' | 'terms' | 'seenT'>,
   rows: readonly LiveRow[],
 ): void {
   const { state, nowMs } = step;
@@ -164,7 +166,7 @@ function replyWithRows(
   if (primary !== null && rows.length > 0) primary.batching.unread = 0;
   for (const { value } of rows) if (value.body.type === 'chunks') markChunksInUse(step, value.body.hashes);
   const wanted = primary !== null && wantsLease(leaseMode, rows);
-  const lease = wanted ? grantLease(state, primary, key, nowMs, requester) : null;
+  const lease = wanted ? grantLease(step, primary, key, requester, leaseTerms) : null;
   const bookmark = appliedPosition(state);
   const ageMs = ageMsOf(state, nowMs);
   const t = readTime(state, nowMs);

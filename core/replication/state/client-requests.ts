@@ -2,6 +2,7 @@
 // an index in the replicated log, and "logged time" (`t`, `seenT` and the like) is the timestamp of a log entry. A
 // lease is the right to fetch a missing response from the origin, and an intent is the lock of a prepared transaction.
 
+import type { Lease, LeaseTerms } from '../../leases/lease.ts';
 import type {
   Command,
   CommandOf,
@@ -37,6 +38,7 @@ export type ClientRequest =
        * Identifies the requester across retries. If a reply with a lease was lost, the next one grants the same lease.
        */
       readonly asker?: string;
+      readonly terms?: LeaseTerms | undefined;
       /** Set by a caller that caches entries: the logged time of the newest change that it knows. */
       readonly seenT?: number | undefined;
       /** Default: only `key`. */
@@ -50,10 +52,10 @@ export type ClientRequest =
       readonly type: 'lease';
       readonly key: string;
       readonly asker?: string | undefined;
-      readonly flight?: string | undefined;
+      readonly terms?: LeaseTerms | undefined;
     }
   /** Like `lease`, for a caller that neither shares its fetch nor waits for others: it gets a token and no lease. */
-  | { readonly type: 'token'; readonly key: string }
+  | { readonly type: 'token'; readonly key: string; readonly terms?: LeaseTerms | undefined }
   /** Lists one page of a namespace. It must follow a served `read`, with no await in between. */
   | ({ readonly type: 'page' } & PageQuery)
   /**
@@ -62,7 +64,12 @@ export type ClientRequest =
    */
   | ({ readonly type: 'walk' } & WalkQuery)
   /** Extends the lease, because its fetch is still running. */
-  | { readonly type: 'renew'; readonly key: string; readonly token: FillToken }
+  | {
+      readonly type: 'renew';
+      readonly key: string;
+      readonly token: FillToken;
+      readonly isResponding?: boolean | undefined;
+    }
   /**
    * Ends the lease, because its fetch returned nothing that can be stored. `failedPool` is set if the cause was that
    * pool's failure.
@@ -176,13 +183,7 @@ export interface PageEntry {
  */
 export type LeaseMode = 'none' | 'when-absent' | 'always';
 
-export interface Lease {
-  /** `taken`: another request is fetching this key, with that token. */
-  readonly type: 'granted' | 'taken';
-  readonly token: FillToken;
-  /** The pool that failed a fetch of this key shortly before the lease was granted. */
-  readonly failedPool?: string;
-}
+export type { Lease, LeaseTerms };
 
 export interface LiveRow extends Row {
   /** A soft purge made the row stale at this logged time; null if only its own freshness applies. */

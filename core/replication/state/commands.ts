@@ -2,6 +2,7 @@
 // decided when the command is applied, in log order, from replicated state and the entry's timestamp (its "logged
 // time") only. An op is a log index, a fill stores a response fetched from the origin, and a handover migrates entries
 // during resharding.
+import type { FillToken } from '../../leases/lease.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 /** The row's address. `key` decides the slot; `variant` distinguishes the rows of one key ('' for key-value data). */
@@ -32,14 +33,7 @@ export type Condition =
   | { readonly type: 'absentSince'; readonly groupId: string; readonly op: number }
   | { readonly type: 'etag'; readonly etags: readonly string[] };
 
-/**
- * The log position at which an origin fetch began. A miss gets it with a lease, and the fill returns it. `t` is the
- * group's logged time.
- */
-export interface FillToken extends Viewstamp {
-  readonly groupId: string;
-  readonly t: number;
-}
+export type { FillToken };
 
 /** What a purge covers (core/replication/state/purge-scope). */
 export type PurgeSelector =
@@ -292,11 +286,6 @@ export type CommandResult =
   | { readonly type: 'request-mismatch' };
 
 export type ScopeKind = PurgeSelector['type'];
-
-/** Names the fetch that runs under the lease of this token. */
-export function fetchIdOf({ groupId, view, op, t }: FillToken): string {
-  return `${groupId}.${view}.${op}.${t}`;
-}
 
 /** A key-value entry that a handover copies to another group. */
 export interface CarriedEntry {

@@ -1,7 +1,7 @@
 // The state of a primary: its backups' progress, waiting commands and reads, leases, and pending maintenance. All of it
 // is only in memory, so the next primary starts with nothing.
 
-import type { LeaseMode, ReadSpan } from './client-requests.ts';
+import type { LeaseMode, LeaseTerms, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_TTL_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
@@ -30,6 +30,7 @@ export interface WaitingRead {
   readonly key: string;
   readonly lease: LeaseMode;
   readonly requester: string | null;
+  readonly terms?: LeaseTerms | undefined;
   readonly seenT: number | undefined;
   readonly since: number;
   /** The first confirm round that may serve it: the first to start after the read arrived. */
@@ -44,18 +45,32 @@ export interface KeyLeases {
   readonly latest: FillToken;
   /** Oldest first, and never empty. */
   readonly held: readonly HeldLease[];
+  /** The marks of the purges that probably concern them, once one has come. */
+  marks?: readonly number[];
 }
 
 export interface HeldLease {
-  /** Distinguishes the leases of a key (core/cache/coalescing/flight-id). */
-  readonly flight: string;
+  /** Distinguishes the leases of a key (core/cache/coalescing/flight-id). Null once nobody waits for this one. */
+  flight: string | null;
+  readonly kind: number;
   readonly token: FillToken;
   /** Epoch ms by this object's clock. */
-  readonly until: number;
+  readonly beganAt: number;
+  until: number;
+  isResponding: boolean;
   /** The request that holds the lease; null = it was not named. */
   readonly requester: string | null;
   /** The pool that failed a fetch of the key shortly before the lease was granted. */
   readonly failedPool?: string | undefined;
+}
+
+export interface LastFill {
+  /** Of its token. */
+  readonly op: number;
+  /** When its fetch began, by this object's clock, and how long the origin took to respond; 0 if that is unknown. */
+  readonly beganAt: number;
+  readonly tookMs: number;
+  readonly marks: readonly number[] | undefined;
 }
 
 export interface FailedFetch {
@@ -190,7 +205,9 @@ export interface PrimaryState {
   readonly leases: Map<string, KeyLeases>;
   /** The latest failed fetch of each key, oldest first. */
   readonly failedFetches: Map<string, FailedFetch>;
-  /** Leases with an older token have ended, because of a purge of more than one URL. */
+  /** By the hash of a key, and of a key and variant; oldest first. */
+  readonly lastFills: Map<number, LastFill>;
+  /** The newest purge of more than one URL, which may concern any lease with an older token. */
   newestPurge: Viewstamp;
   /** The commit index that the backups should know by now. */
   announced: number;
@@ -287,6 +304,7 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     overdueT: Infinity,
     leases: new Map(),
     failedFetches: new Map(),
+    lastFills: new Map(),
     newestPurge: { view: 0, op: 0 },
     announced: 0,
     lastCommitAt: 0,

@@ -1,6 +1,8 @@
 // Turns the edge's decisions about a request (route, rules, cache, pool, backend) into the sequence of steps, or
 // "stops", that the Explain view draws: what was decided at each, and why.
+
 import type { Explained, ExplainedCandidate, Explanation } from '../../../core/api/explain.ts';
+import { WAIT_OUTCOMES } from '../../../core/cache/coalescing/wait-outcomes.ts';
 import { isEdgeResponse, removedText, rewriteText } from '../../../core/status/explanation-text.ts';
 import { formatDecimal, NARROW_SPACE } from '../../words/numbers.ts';
 import { termOf } from '../../words/term-of.ts';
@@ -54,6 +56,15 @@ function stopsOfRoute(explained: Explained | Explanation): Stop[] {
     first,
     ...(removed === '' ? [] : [{ name: 'Removed', what: removed, why: 'before the cache and the origin' }]),
     stopOfCache(explained),
+    ...(cache.wait
+      ? [
+          {
+            name: 'Waited for a fetch',
+            what: `${formatDecimal(cache.wait.ms)}${NARROW_SPACE}ms`,
+            why: WAIT_OUTCOMES[cache.wait.outcome],
+          },
+        ]
+      : []),
     ...poolPath.map(({ pool, reason }) => ({ name: 'Pool', what: pool, why: POOL_REASONS[reason] })),
     ...passedOver(candidates, chosen).map(({ backend, reason }) => ({
       name: 'Skipped',

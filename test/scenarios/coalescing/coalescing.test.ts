@@ -4,7 +4,6 @@ import { beforeAll, expect, it } from 'vitest';
 import { playCells } from '../run.ts';
 import { type Outcome, violationsOf } from '../scenario.ts';
 import { CELLS } from './cells.ts';
-import { isExpectedToFail } from './expected-failures.ts';
 
 let outcomes: Record<string, Outcome>;
 beforeAll(async () => {
@@ -15,6 +14,6 @@ for (const cell of CELLS) {
   it(cell.name, () => {
     const outcome = outcomes[cell.name] as Outcome;
     expect(outcome.fetches).toBeGreaterThan(0);
-    if (!isExpectedToFail(cell)) expect(violationsOf(cell, outcome), outcome.trace.join('\n')).toEqual([]);
+    expect(violationsOf(cell, outcome), outcome.trace.join('\n')).toEqual([]);
   });
 }

@@ -43,6 +43,7 @@ const CROWDS: Scenario[] = [
     name: 'twenty on a cold 1 s page',
     origin: () => page(1_000),
     visits: crowd(20, client),
+    acrossIsolates: { fetches: client === head ? 20 : 1 },
     limits: { fetches: 1, waitMs: 1_000 },
   })),
   {
@@ -55,7 +56,7 @@ const CROWDS: Scenario[] = [
     name: 'a crowd on a cold 18 s page',
     origin: () => page(18_000),
     visits: crowd(6, anonymous, 0, 500),
-    limits: { fetches: 2, waitMs: 18_000 },
+    limits: { fetches: 3, waitMs: 18_000 },
   },
   {
     name: 'a crowd on a 4 s page that is known to be shared',
@@ -134,6 +135,8 @@ const UNSHARED: Scenario[] = [
     visits: [aMinuteAgo(anonymous), ...crowd(6, anonymous)],
     // One more fetch confirms that the page is withdrawn.
     limits: { fetches: 7, waitMs: 2 * RENDER_MS },
+    // The next holder of the lease may confirm it too.
+    acrossIsolates: { fetches: 8, waitMs: 3 * RENDER_MS },
   },
   {
     name: 'ten users on an unknown private 1 s page',

@@ -2,7 +2,8 @@
 // I11: one fetch for each lease. While a lease runs, renewals included, its primary grants no other lease for the key,
 // unless the fetch has become useless: the lease was released, the fill was applied, or a write or purge came in
 // between.
-// I10: no request is made to wait for a fetch that is over, or older than a purge; and no such lease is renewed.
+// I10: no request is made to wait for a fetch that is over, or older than a purge; and no such lease is renewed. Purges
+// by tag are exempt, since the tags of a fetch are not known yet: the check of joins covers those.
 
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, PurgeSelector } from '../../../core/replication/state/commands.ts';
@@ -12,6 +13,7 @@ import { DEFAULT_LIMITS, TOMBSTONE_TTL_MS } from '../../../core/replication/stat
 import type { LogEntry } from '../../../core/replication/state/log-entry.ts';
 import type { ReplicaEvent } from '../../../core/replication/state/messages.ts';
 import { compareViewstamps } from '../../../core/replication/state/viewstamp.ts';
+import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import type { Cluster } from '../engine/cluster.ts';
 import type { Instance } from '../engine/instance.ts';
@@ -126,16 +128,21 @@ export class Leases {
   private isJoinable(key: string, { token, until }: Granted, instance: Instance, now: number): boolean {
     const { commit, view } = this.before.get(instance) ?? { commit: 0, view: 0 };
     const isOfView = token.view === view || token.view === instance.state.view;
-    return until > now && isOfView && !this.isOutdated(key, token, instance, commit);
+    return until > now && isOfView && !this.isOutdated(key, token, instance, commit, covers);
   }
 
   /** The key changed since, by what this object has committed up to that op. */
-  private isOutdated(key: string, token: FillToken, { store }: Instance, upTo: number): boolean {
+  private isOutdated(
+    key: string,
+    token: FillToken,
+    { store }: Instance,
+    upTo: number,
+    affects = mayAffect,
+  ): boolean {
     for (let op = upTo; op > token.op; op--) {
       const entry = store.entryAt(op) ?? this.committed[op - 1]?.entry;
       for (const { command } of entry?.items ?? []) {
-        // The tags of a running fetch are not known yet, so only a purge by URL spares other fetches.
-        if (command.type === 'purge' && mayAffect(command.selector, key)) return true;
+        if (command.type === 'purge' && affects(command.selector, key)) return true;
         if (command.type === 'cede' && slotOfKey(key) < command.upTo) return true;
         if ((command.type === 'put' || command.type === 'delete') && command.key === key) return true;
         const isFill = command.type === 'fill' && command.key === key;
@@ -148,6 +155,11 @@ export class Leases {
 
 function isSame(a: FillToken, b: FillToken): boolean {
   return compareViewstamps(a, b) === 0 && a.t === b.t;
+}
+
+function covers(selector: PurgeSelector, key: string): boolean {
+  if (selector.type === 'prefix') return urlOf(key).startsWith(selector.prefix);
+  return selector.type === 'all' || (selector.type === 'url' && selector.key === key);
 }
 
 function mayAffect(selector: PurgeSelector, key: string): boolean {

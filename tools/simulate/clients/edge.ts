@@ -1,6 +1,6 @@
 // A simulated edge, through which clients reach the groups. It holds cached copies, coalesced fetches, and the purges
 // made through it.
-import { Flights } from '../../../core/cache/coalescing/flights.ts';
+import { UrlStates } from '../../../core/cache/coalescing/url-state.ts';
 import { createPurgesSeen } from '../../../core/replication/client/purges-seen.ts';
 import type { ClientReply, ClientRequest } from '../../../core/replication/state/client-requests.ts';
 import {
@@ -19,8 +19,8 @@ export type EdgeOutcome =
   | { readonly type: 'replied'; readonly reply: ClientReply }
   | Extract<LinkOutcome, { type: 'failed' }>;
 
-/** Two waiting clients of an edge are many in a run with six. */
-const CROWD = 2;
+/** Shorter than in the product, since a run has only two hundred operations. */
+const PATIENCE_MS = 300;
 /** As with a long `staleness.configMs`. */
 const MAP_DELAY_MS_MAX = 30_000;
 const UNCHANGED: Pick<ConfiguredBound, 'knownAt'> = { knownAt: () => null };
@@ -29,7 +29,7 @@ export class Edge {
   readonly id: number;
   readonly copies: IsolateCache;
   /** Fetches that its requests wait for. */
-  readonly flights = new Flights(CROWD);
+  readonly urls = new UrlStates(PATIENCE_MS);
   readonly purges = createPurgesSeen();
   readonly world: World;
   /** The edge's shard map, which may be far older than the Directory's. */

@@ -1,40 +1,42 @@
 // Request coalescing in the simulator: a fetch as other requests at the same edge see it. They may wait for it from its
 // lease on. Once its response head has arrived, they may join it before it is stored (core/cache/coalescing).
-import { LocalFetch, type SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
+
+import type { LocalFetch, SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
-import type { FillToken } from '../../../core/replication/state/commands.ts';
-import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import type { Edge } from './edge.ts';
+import { tagsOf } from './keys.ts';
 
 const BODY_BYTES = 100;
 
 export class HeldFetch {
   private readonly edge: Edge;
   private readonly localFetch: LocalFetch;
+  private readonly tags: readonly string[];
   private readonly body: SharedBody;
 
-  constructor(edge: Edge, key: string, token: FillToken) {
+  constructor(edge: Edge, key: string, localFetch: LocalFetch) {
     this.edge = edge;
-    this.localFetch = new LocalFetch(fetchIdOf(token), edge.now);
+    this.localFetch = localFetch;
     this.body = new SharedBody(BODY_BYTES, BODY_BYTES, edge.now);
-    edge.flights.setLocalFetch(key, this.localFetch, edge.now);
+    this.tags = tagsOf(key);
   }
 
   heartbeat(): void {
-    this.localFetch.heartbeat(this.edge.now);
+    this.localFetch.seenAt = this.edge.now;
     this.body.fetchHeartbeat(this.edge.now);
   }
 
   /** The origin's response head has arrived, with its version. The body follows. */
   share(text: string): void {
     this.body.fetchHeartbeat(this.edge.now);
-    this.localFetch.share({ stored: storedOf(text, this.edge.now), body: this.body }, this.edge.now);
+    this.localFetch.response = { stored: storedOf(text, this.edge.now), body: this.body, tags: this.tags };
   }
 
   /** The fetch is over, stored or not. Later requests look up the stored response. */
   end(): void {
-    this.localFetch.end();
+    this.localFetch.hasEnded = true;
+    this.localFetch.response = null;
   }
 }
 

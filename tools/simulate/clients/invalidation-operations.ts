@@ -1,10 +1,16 @@
 // What clients of the profile `invalidation` do. Visitors look up URLs; with a lease they fetch from an origin that
 // may be slow or fail, and fill. Publishers change the origin and purge, hard or soft. Each response names the
 // origin's version of its URL, so an old one can be recognised.
-import { FlightWaiter, type WaitLimits } from '../../../core/cache/coalescing/flight-waiter.ts';
-import type { ClientReply, ReadLevel } from '../../../core/replication/state/client-requests.ts';
+import type { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
+import {
+  CONFIRM_LEVEL,
+  endFlight,
+  newWaiter,
+  step,
+  type WaitEvent,
+} from '../../../core/cache/coalescing/wait.ts';
+import type { ClientReply, LeaseTerms, ReadLevel } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
-import { fetchIdOf } from '../../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
 import type { Chance } from '../engine/chance.ts';
 import { HeldFetch } from './held-fetch.ts';
@@ -19,8 +25,11 @@ const BYTES = new Uint8Array(100);
 /** More variants than a key may have in runs with small limits. */
 const VARIANTS = ['', '', '', 'de', 'fr'];
 
-/** Shorter and rarer than in the product, since a run has only two hundred operations. */
-const WAIT: WaitLimits = { waitMs: 4_000, pauseMinMs: 2, pauseMaxMs: 250 };
+/** Polls are rarer than in the product, since a run has only two hundred operations. */
+const PAUSE_MS_MAX = 250;
+/** No request overtakes a fetch, so that the checks can demand one lease at a time. */
+const PATIENCE_MS = 1e9;
+const REQUEST = { form: 'full', kind: 0, fields: [], keyParts: [], fallback: null, isAlias: false } as const;
 /** A lease is renewed after this share of its TTL, as in the product: 1.5 s of 4. */
 const RENEWED_AFTER = 0.375;
 /** Shorter leases overlap. */
@@ -63,66 +72,58 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     }
     const { edge } = session;
     const since = session.arrive();
-    const wait = new FlightWaiter(edge.flights, key, edge.now, WAIT, mayWait && chance.hits(0.7));
-    const lookUp = (): void => {
-      const sentAt = edge.now;
-      const shared = mayWait ? wait.sharedResponse(sentAt) : null;
-      if (shared !== null) {
-        wait.resign();
-        session.join({ key, level, since }, shared);
-        done();
-        return;
-      }
-      if (wait.poll(sentAt, !mayWait) === 'sleep') {
-        lookUpLater();
-        return;
-      }
-      const confirmation = mayWait ? wait.confirmationRequest(sentAt) : null;
-      session.read(key, { level: confirmation?.level ?? level, lease, copies }, (reply) => {
-        if (confirmation !== null && reply === null) {
-          wait.resign();
-          lookUpLater();
-          return;
+    const { urls, now: arrivedAt } = edge;
+    const waiting = {
+      urls,
+      key,
+      ticket: ++urls.lastTicket,
+      arrivedAt,
+      request: REQUEST,
+      mayWait: true,
+      acceptsAfter: Infinity,
+    };
+    const waiter = newWaiter({ ...waiting, fit: () => 'now' }, mayWait && chance.hits(0.7), arrivedAt);
+    const next = (event: WaitEvent): void => {
+      const action = step(waiter, event, edge.now);
+      if (action.type === 'join') session.join({ key, level, since }, action.response, action.fetch.position);
+      if (action.type === 'fetch' && event.type === 'miss' && event.lease?.type === 'granted')
+        fetchInBackground(session, workload, key, event.lease.token, action.fetch);
+      if (action.type === 'look-up' && action.terms.skips === undefined) lookUp(action.terms.confirms);
+      else if (mayWait && (action.type === 'sleep' || action.type === 'watch'))
+        pollLater(action.type === 'watch' ? 'ended' : 'poll');
+      else done();
+    };
+    const lookUp = (confirms: LeaseTerms['confirms']): void => {
+      const terms = { patienceMs: PATIENCE_MS, confirms };
+      session.read(key, { level: confirms ? CONFIRM_LEVEL : level, lease, copies, terms }, (reply) => {
+        if (reply?.lease) {
+          const position = { groupId: reply.lease.token.groupId, bookmark: reply.bookmark };
+          return next({ type: 'miss', lease: reply.lease, position, stale: 'none' });
         }
-        const granted = reply?.lease ?? null;
-        if (reply !== null && granted?.type === 'taken') {
-          // A request that does not wait calls the origin itself, and does not store the response.
-          if (!wait.shouldWait(true)) {
-            wait.leave();
-            done();
-            return;
-          }
-          wait.join(sentAt);
-          const { groupId } = granted.token;
-          const { bookmark } = reply;
-          if (
-            confirmation !== null &&
-            wait.confirm(confirmation, fetchIdOf(granted.token), { groupId, bookmark })
-          ) {
-            lookUp();
-          } else lookUpLater();
-          return;
-        }
-        if (granted === null) wait.endFlight();
-        else wait.leave();
-        if (granted !== null) fetchInBackground(session, workload, key, granted.token);
-        else if (reply !== null && isStale(reply)) revalidateStale(session, workload, key);
+        endFlight(waiter);
+        if (reply !== null && isStale(reply)) revalidateStale(session, workload, key);
         done();
       });
     };
-    const lookUpLater = (): void =>
-      workload.later(wait.backOff(), () => {
+    const pollLater = (type: 'poll' | 'ended'): void =>
+      workload.later(Math.min(PAUSE_MS_MAX, 2 + edge.now - arrivedAt), () => {
         if (copies && session.readFromCopy(key, level)) done();
-        else lookUp();
+        else next({ type });
       });
-    lookUp();
+    next({ type: 'poll' });
   };
 
   /**
-   * The fetch continues beside its client. Sometimes the edge does not know of it, and other requests cannot join it.
+   * The fetch continues beside its client. Without `local`, other requests cannot join it.
    */
-  const fetchInBackground = (session: Session, workload: Workload, key: string, token: FillToken): void => {
-    const held = chance.hits(0.8) ? new HeldFetch(session.edge, key, token) : null;
+  const fetchInBackground = (
+    session: Session,
+    workload: Workload,
+    key: string,
+    token: FillToken,
+    local?: LocalFetch,
+  ): void => {
+    const held = local ? new HeldFetch(session.edge, key, local) : null;
     workload.inBackground(chance.next() * 30, (ended) =>
       fetch({ session, workload, key, token, held }, ended),
     );

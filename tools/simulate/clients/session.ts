@@ -1,8 +1,7 @@
 // One simulated client. It makes one request at a time, and records each request and its result. It retries a write
 // without a reply under the same request id, until it gives up and leaves the outcome unknown.
 
-import type { Confirmation } from '../../../core/cache/coalescing/flights.ts';
-import type { SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
+import type { Position, SharedResponse } from '../../../core/cache/coalescing/local-fetch.ts';
 import { marksOfScopes } from '../../../core/purging/plan-purge.ts';
 import type { PurgeSelection } from '../../../core/purging/purge-selection.ts';
 import { isMapOutdated, readOptionsForShardMap } from '../../../core/replication/client/bookmark-epoch.ts';
@@ -17,6 +16,7 @@ import type {
   ClientReply,
   ClientRequest,
   LeaseMode,
+  LeaseTerms,
   ReadLevel,
 } from '../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../core/replication/state/commands.ts';
@@ -43,6 +43,7 @@ const PURGE_CALLS = 3;
 export interface ReadOptions {
   readonly level: ReadLevel;
   readonly lease: LeaseMode;
+  readonly terms?: LeaseTerms;
   /** The edge keeps a copy of what it reads. */
   readonly copies: boolean;
 }
@@ -103,7 +104,7 @@ export class Session {
     done: (reply: Rows | null) => void,
     route = beginRerouting(this.edge.now + LOOKUP.deadlineMs),
   ): void {
-    const { level, lease, copies } = options;
+    const { level, lease, copies, terms } = options;
     const { edge } = this;
     const { map } = edge;
     // As in the product, the time before the first try counts, whichever try gets the reply. The request is built from
@@ -120,7 +121,15 @@ export class Session {
     this.reads += 1;
     const requester = `s${this.id}-r${this.reads}`;
     const seenT = edge.copies.seenIn(this.groupOf(invocation.shard));
-    const request = { type: 'read', key, lease, asker: requester, seenT, ...toReadFields(need) } as const;
+    const request = {
+      type: 'read',
+      key,
+      lease,
+      asker: requester,
+      ...(terms && { terms }),
+      seenT,
+      ...toReadFields(need),
+    } as const;
     const timeouts = isKvEntryKey(key) ? COMMAND : LOOKUP;
     edge.call(request, { ...timeouts, anyReplica: need.level !== 'linearizable' }, (outcome) => {
       const again = (next: RerouteState) => this.read(key, options, done, next);
@@ -160,12 +169,13 @@ export class Session {
   /** Joins another request's fetch. `since`: when its own request arrived. */
   join(
     { key, level, since }: { readonly key: string; readonly level: ReadLevel; readonly since: Arrival },
-    reply: SharedResponse & Confirmation,
+    reply: SharedResponse,
+    position: Position | null,
   ): void {
     const text = textOf(reply);
     this.history.joins.push({ session: this.id, edge: this.edge.id, key, level, ...since, text });
     this.trace(() => `joins a fetch of ${key} (${level}): ${text}`);
-    this.advanceBookmark(this.edge.world.clusterOf(reply.groupId).shard, reply.bookmark);
+    if (position) this.advanceBookmark(this.edge.world.clusterOf(position.groupId).shard, position.bookmark);
   }
 
   /** A request arrives. */

@@ -7,14 +7,14 @@ export const COALESCING_MUTANTS: readonly Mutant[] = [
   {
     name: 'joiner takes a pre-purge flight',
     file: `${R}reads/leases.ts`,
-    find: 'const isOvertaken = held !== undefined && isNewer(primary.newestPurge, held.token);',
-    replace: 'const isOvertaken = false;',
+    find: '...(isNewer(newestPurge, token) && { mayBePurged: true }),',
+    replace: '',
   },
   {
     name: 'pre-purge flight prolonged',
     file: `${R}reads/leases.ts`,
-    find: 'if (ofKey === undefined || held === undefined || isNewer(primary.newestPurge, token)) return false;',
-    replace: 'if (ofKey === undefined || held === undefined) return false;',
+    find: 'purged.includes(mark)',
+    replace: 'purged.includes(mark + 1)',
   },
   {
     name: 'join without a confirm round',
@@ -25,8 +25,8 @@ export const COALESCING_MUTANTS: readonly Mutant[] = [
   {
     name: 'a lease while another one runs',
     file: `${R}reads/leases.ts`,
-    find: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs))',
-    replace: 'if (held !== undefined && !isOvertaken && isUnexpired(held, nowMs, leaseMs / 2))',
+    find: 'filter((lease) => isUnexpired(lease, nowMs, leaseMs))',
+    replace: 'filter((lease) => isUnexpired(lease, nowMs, leaseMs / 2))',
   },
   {
     name: 'a fill does not end its lease',
@@ -36,28 +36,21 @@ export const COALESCING_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: `${R}primary/commit.ts`,
-        find: "import { releaseLease, revokeLease, revokeOlderLeases } from '../reads/leases.ts';",
-        replace: "import { revokeLease, revokeOlderLeases } from '../reads/leases.ts';",
+        find: "import { releaseLease, revokeCoveredLeases, revokeLease } from '../reads/leases.ts';",
+        replace: "import { revokeCoveredLeases, revokeLease } from '../reads/leases.ts';",
       },
     ],
   },
   {
     name: 'joined on what was confirmed before',
-    file: 'core/cache/coalescing/flights.ts',
-    find: 'if (response === null || this.#confirmation === null || ticket > this.#confirmedUpTo) return null;',
-    replace: 'if (response === null || this.#confirmation === null || ticket < 0) return null;',
-    also: [
-      {
-        file: 'core/cache/coalescing/flights.ts',
-        find: 'if (this.#confirmedUpTo >= this.#waiting && this.runningLocalFetch(nowMs) !== null) return false;',
-        replace: 'if (this.#confirmedUpTo > 0 && this.runningLocalFetch(nowMs) !== null) return false;',
-      },
-    ],
+    file: 'core/cache/coalescing/wait.ts',
+    find: 'Math.max(fetch.servesUpTo, askedFor)',
+    replace: 'askedFor + Infinity',
   },
   {
     name: "joined on another fetch's lease",
-    file: 'core/cache/coalescing/joining.ts',
-    find: 'return leaseHolder === fetchId;',
-    replace: 'return leaseHolder !== null;',
+    file: 'core/cache/coalescing/wait.ts',
+    find: ' || fetchIdOf(lease.token) !== fetch.leaseId',
+    replace: '',
   },
 ];

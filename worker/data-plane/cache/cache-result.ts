@@ -2,7 +2,7 @@
 // what to request from an origin, or a bypass. A lease (`FillToken`) is the shard's permission for one request to store
 // the response.
 
-import type { BypassFetch } from '../../../core/cache/coalescing/bypass-fetches.ts';
+import type { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
 import { fallbackOf } from '../../../core/cache/fallback.ts';
 import type { ChunkedBody } from '../../../core/cache/memory/chunked-body.ts';
 import type { ReusePolicy } from '../../../core/cache/policy.ts';
@@ -45,8 +45,10 @@ export interface CacheForward {
   readonly reason: string;
   /** Null if another request stores this key, or this one's response may not be stored. */
   readonly lease: FillToken | null;
-  /** Which of the key's leases it is. */
-  readonly flight?: string | undefined;
+  /** Set if requests of this isolate may wait for the response. */
+  readonly fetch?: LocalFetch | undefined;
+  /** Set if the request overtakes a fetch. Returns a hit if that one responds first after all. */
+  readonly waitOn?: () => Promise<CacheResult>;
   /** Stands in for `lease` during a crawl. Releasing it tells the shard that the response is uncacheable anyway. */
   readonly crawlToken?: FillToken | null;
   /** The shard wants to see the next request for this URL, so this isolate keeps no copy. */
@@ -59,7 +61,7 @@ export interface CacheForward {
   readonly sibling?: StoredResponse | null;
   /** Another variant of the URL is fresh, and stays whatever this fetch shows. */
   readonly hasFreshVariant: boolean;
-  /** The origin has just failed another request for this response, so `stale` is served without a fetch. */
+  /** Another request's fetch of this response has failed or is overdue, so `stale` is served without a fetch. */
   readonly skipsOrigin?: boolean;
   /** A stored partial response, to be joined with what the origin sends. */
   readonly part: PartialEntry | null;
@@ -91,14 +93,14 @@ export type Miss = Exclude<CacheResult, { type: 'hit' | 'not-cached' | 'shed' }>
 
 export type CacheResult =
   /** The route does not cache. */
-  | { readonly type: 'off' }
+  | { readonly type: 'off'; readonly fetch?: undefined }
   /** The cache is bypassed, or is unavailable. */
   | {
       readonly type: 'bypass';
       readonly forward: ForwardReason;
       readonly reason: string | null;
       /** Set if the shard is unreachable, and this request fetches for coalesced requests too. */
-      readonly leads?: BypassFetch;
+      readonly fetch?: LocalFetch | undefined;
       /** Set for a POST whose response may be stored for later GETs. */
       readonly change?: { readonly key: string; readonly token: FillToken };
     }

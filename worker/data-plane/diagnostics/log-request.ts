@@ -21,6 +21,7 @@ export interface EndedRequest {
     'id' | 'record' | 'route' | 'pool' | 'backend' | 'attempts' | 'cache'
   > & {
     readonly ctx: (Pick<RequestContext, 'clientIp' | 'method'> & { readonly target: Site }) | null;
+    readonly wait?: RequestState['wait'];
     readonly rewritten?: { readonly path: string } | null;
   };
 }
@@ -54,6 +55,7 @@ export function logRequest(
       backend: state.backend,
       attempts: state.attempts,
       cache: state.cache,
+      wait: state.wait,
       // A client must not appear in the log as another user.
       fields: config ? withoutIdentityHeaders(config, received) : received,
     },

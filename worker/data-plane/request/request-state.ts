@@ -1,5 +1,6 @@
 // The mutable state of one pass through the request path. It has what several steps share, mostly for the metrics and
 // logs. What concerns only one stage is that stage's own (stage-state.ts).
+import type { Wait } from '../../../core/cache/coalescing/wait-outcomes.ts';
 import type { MissDiagnosis } from '../../../core/cache/diagnose-miss.ts';
 import type { StoredResponse } from '../../../core/cache/stored-response.ts';
 import type { RewritePlan } from '../../../core/config/routing/rewrite-plan.ts';
@@ -21,6 +22,8 @@ export interface PassState<Context> {
    * ended before the lookup.
    */
   cache: string;
+  /** Null unless the request has waited for another's fetch. */
+  wait: Wait | null;
   /** null if the request is not explained. */
   record: DecisionRecord | null;
   /** The number of requests sent to backends. */
@@ -70,6 +73,7 @@ export function newState<Context>(isBackground = false): PassState<Context> {
     pool: '',
     backend: '',
     cache: 'none',
+    wait: null,
     record: null,
     attempts: 0,
     ctx: null,

@@ -1,17 +1,15 @@
-// What a route with `maxSlicedBytes` adds to the request pipeline: range requests that miss wait for one of them to
-// store the head, and a head is answered with bytes from slices. The first bytes are read before the headers are sent,
-// so that the request can still start over or pass through.
+// What a route with `maxSlicedBytes` adds to the request pipeline: a head is answered with bytes from slices. The first
+// bytes are read before the headers are sent, so that the request can still start over or pass through.
 
 import { isNotCachedReason } from '../../../core/cache/not-cached-reasons.ts';
 import { respondFromStored } from '../../../core/cache/serving/respond.ts';
-import { isPartialRequest } from '../../../core/cache/storing/range-fill.ts';
 import type { SlicedResponse } from '../../../core/cache/storing/slices.ts';
 import type { CacheStatus } from '../../../core/http/caching/cache-status.ts';
 import { rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { holdMemory } from '../../../runtime/hold-memory.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import { Download } from '../bodies/download.ts';
-import { type CacheForward, discardBodies, type Miss } from '../cache/cache-result.ts';
+import type { Miss } from '../cache/cache-result.ts';
 import { recipientOf } from '../cache/coalescing/resume-body.ts';
 import type { NewHead } from '../cache/fill/store.ts';
 import { respondFromHead } from '../cache/response/build-response.ts';
@@ -19,7 +17,6 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { HandlerResult } from '../request/stage.ts';
 import { runOf } from './fetch-range.ts';
 import type { OriginRun } from './origin-run.ts';
-import { tryLock } from './shard-lock.ts';
 import { type Opened, SliceReader } from './slice-reader.ts';
 
 export type MissHandler = (
@@ -30,18 +27,11 @@ export type MissHandler = (
 
 type Restart = (slicing: SlicedRequest) => HandlerResult | Promise<HandlerResult>;
 
-/** After other misses, another request's response would not spare this one its own. */
-const SHARED_REASONS: ReadonlySet<string> = new Set(['uri-miss', 'vary-miss', 'stale']);
-const HEAD_WAIT_MS = 6_000;
-
 export class SlicedRequest {
   readonly #ctx: RequestContext;
   readonly #restart: Restart;
   readonly #onMiss: MissHandler;
-  #mayCoalesce = true;
   #mayStartOver = true;
-  #hasHead = false;
-  #release = (): void => {};
 
   /** `restart` serves the request from the cache lookup on. */
   constructor(ctx: RequestContext, restart: Restart, onMiss: MissHandler) {
@@ -50,44 +40,8 @@ export class SlicedRequest {
     this.#onMiss = onMiss;
   }
 
-  /**
-   * Range requests take no lease on their URL. Each would store a head with a generation of its own, and fetch the same
-   * slices for it.
-   */
-  serveMiss(cached: Miss): Promise<HandlerResult> {
-    const ctx = this.#ctx;
-    const isShared = cached.type === 'forward' && cached.lease !== null && SHARED_REASONS.has(cached.reason);
-    const isRange = ctx.method === 'GET' && isPartialRequest(ctx);
-    return this.#mayCoalesce && isShared && isRange && !ctx.edge.uncacheable.has(keyOfHeadless(cached))
-      ? this.#serveInTurn(cached)
-      : this.#onMiss(ctx, cached, this);
-  }
-
-  async #serveInTurn(cached: CacheForward): Promise<HandlerResult> {
-    const ctx = this.#ctx;
-    this.#mayCoalesce = false;
-    discardBodies(cached);
-    const lock = await tryLock(ctx, cached.key);
-    if (lock.type === 'held') this.#release = lock.release;
-    else await lock.wait(HEAD_WAIT_MS);
-    try {
-      // The holder of the lock looks again too, since the previous one may have just stored the head.
-      return await this.#restart(this);
-    } finally {
-      this.#release();
-      if (!this.#hasHead) ctx.edge.uncacheable.add(keyOfHeadless(cached));
-    }
-  }
-
   /** The client gets the body of `origin`, from which the slices are cut, while the shard stores the head. */
-  respondToFirst(
-    { stored, written }: NewHead,
-    status: CacheStatus,
-    origin: OriginResult,
-  ): Promise<HandlerResult> {
-    const release = this.#release;
-    this.#release = () => {};
-    this.#ctx.executionCtx.waitUntil(written.finally(release));
+  respondToFirst({ stored }: NewHead, status: CacheStatus, origin: OriginResult): Promise<HandlerResult> {
     return this.respond(stored, status, origin, runOf(this.#ctx, stored, origin));
   }
 
@@ -100,8 +54,6 @@ export class SlicedRequest {
   ): Promise<HandlerResult> {
     const ctx = this.#ctx;
     const { edge, method, ownFields: fields, state, executionCtx } = ctx;
-    this.#hasHead = true;
-    this.#release();
     const reply = respondFromStored(head, { method, fields }, head.sliced.bytes, edge.now());
     if (reply.body.type === 'none' || reply.body.type === 'ranges') run?.close();
     if (reply.body.type === 'none') return respondFromHead(ctx, head, reply, null, status, origin);
@@ -136,7 +88,6 @@ export class SlicedRequest {
     if (!isChanged) return this.#passThrough('slice-failed');
     if (!this.#mayStartOver) return this.#passThrough('unstable-etag');
     this.#mayStartOver = false;
-    this.#mayCoalesce = true;
     this.#ctx.state.stored = null;
     return this.#restart(this);
   }
@@ -148,9 +99,6 @@ export class SlicedRequest {
     return this.#onMiss(this.#ctx, { type: 'bypass', forward: 'bypass', reason }, this);
   }
 }
-
-/** Marks a URL whose last range miss did not lead to a head, so that waiting for the next one is in vain. */
-const keyOfHeadless = ({ key }: CacheForward): string => `headless ${key}`;
 
 /** The headers can only tell about the first slice. */
 function statusWith(status: CacheStatus, { type, bypass }: Opened): CacheStatus {

@@ -1,7 +1,6 @@
 // When a range request triggers a background fill of the full response, and how many such fills may run at once.
 
 import { describe, expect, it } from 'vitest';
-import { BackgroundFills, RETRY_DELAY_MS } from '../../../../core/cache/coalescing/background-fills.ts';
 import { decodeStored, encodeStored } from '../../../../core/cache/stored-response.ts';
 import {
   decideBackgroundFill,
@@ -107,26 +106,6 @@ describe('the full response for a range', () => {
     expect(freshFor({ statusTtlSeconds: { '200': 30 } })).toBe(30_000);
     expect(freshFor({ statusTtlSeconds: { '200': 30, '206': 20 } })).toBe(20_000);
     expect(freshFor({})).toBe('no-freshness');
-  });
-});
-
-describe('background fills', () => {
-  it('are fetched one at a time, and after a failure only after a pause', () => {
-    const fetches = new BackgroundFills();
-    expect([fetches.begin('a', 0), fetches.begin('a', 1), fetches.begin('b', 1)]).toEqual([
-      true,
-      false,
-      true,
-    ]);
-    fetches.end('a', true, 2);
-    fetches.end('b', false, 2);
-    expect([fetches.begin('a', 3), fetches.begin('b', 1 + RETRY_DELAY_MS)]).toEqual([true, false]);
-    expect(fetches.begin('b', 2 + RETRY_DELAY_MS)).toBe(true);
-  });
-
-  it('are forgotten if a fetch ends silently', () => {
-    const fetches = new BackgroundFills();
-    expect([0, 59_999, 60_000].map((nowMs) => fetches.begin('a', nowMs))).toEqual([true, false, true]);
   });
 });
 

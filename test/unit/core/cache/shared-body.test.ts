@@ -1,6 +1,6 @@
 // A body in memory while it comes in, its readers, and its share of the memory budget.
 import { describe, expect, it } from 'vitest';
-import { waitsForLength } from '../../../../core/cache/coalescing/flight-waiter.ts';
+import { waitsForLength } from '../../../../core/cache/coalescing/fit.ts';
 import { checksumOf, EMPTY_CHECKSUM } from '../../../../core/cache/coalescing/segments.ts';
 import {
   FIRST_BYTES,

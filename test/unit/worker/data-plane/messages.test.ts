@@ -7,7 +7,6 @@ import {
   forVisitor,
   prefersHtml,
 } from '../../../../worker/data-plane/request/edge-error.ts';
-import { UncacheableKeys } from '../../../../worker/isolate/uncacheable-keys.ts';
 
 describe('edgeError', () => {
   const request = (headers: Record<string, string> = {}, method = 'GET') =>
@@ -83,46 +82,5 @@ describe('prefersHtml', () => {
     ['text/html;q=high', false],
   ])('%j: %s', (accept, expected) => {
     expect(prefersHtml(accept)).toBe(expected);
-  });
-});
-
-describe('UncacheableKeys', () => {
-  it('remembers a key for ten seconds', () => {
-    let nowMs = 0;
-    const memory = new UncacheableKeys(() => nowMs);
-    memory.add('a');
-    nowMs = 9_999;
-    expect(memory.has('a')).toBe(true);
-    nowMs = 10_000;
-    expect(memory.has('a')).toBe(false);
-  });
-
-  it('remembers at least the last thousand keys, and at most two thousand', () => {
-    const memory = new UncacheableKeys(() => 0);
-    for (let i = 0; i <= 2_000; i++) memory.add(`key ${i}`);
-    expect(memory.has('key 0')).toBe(false);
-    expect(memory.has('key 1001')).toBe(true);
-    expect(memory.has('key 2000')).toBe(true);
-  });
-
-  it("takes one client's response for that of all only the second time in a row", () => {
-    let nowMs = 0;
-    const memory = new UncacheableKeys(() => nowMs);
-    const hasAfterAdding = () => {
-      memory.addIfRepeated('a');
-      return memory.has('a');
-    };
-    expect([hasAfterAdding(), hasAfterAdding()]).toEqual([false, true]);
-    memory.delete('a');
-    expect(hasAfterAdding()).toBe(false);
-    nowMs = 10_000;
-    expect([hasAfterAdding(), hasAfterAdding()]).toEqual([false, true]);
-  });
-
-  it('forgets a key at once on request', () => {
-    const memory = new UncacheableKeys(() => 0);
-    memory.add('a');
-    memory.delete('a');
-    expect(memory.has('a')).toBe(false);
   });
 });

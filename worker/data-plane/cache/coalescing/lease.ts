@@ -2,31 +2,27 @@
 // The request renews the lease while it fetches, and finishes even if its client disconnects. A lease that is not
 // renewed expires after a few seconds, and another request takes over. Requests of the same isolate also learn of the
 // fetch in memory.
-import type { BypassFetch } from '../../../../core/cache/coalescing/bypass-fetches.ts';
-import { flightKeyOf } from '../../../../core/cache/coalescing/flight-id.ts';
-import { LocalFetch } from '../../../../core/cache/coalescing/local-fetch.ts';
+import { clientKindOf, SIGNED_IN } from '../../../../core/cache/coalescing/verdicts.ts';
 import { requestControlOf } from '../../../../core/cache/serving/reuse.ts';
 import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { namesDirective } from '../../../../core/http/caching/cache-control.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import type { FillToken } from '../../../../core/replication/state/commands.ts';
-import { fetchIdOf } from '../../../../core/replication/state/commands.ts';
 import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
-import { keyInPool } from '../../../isolate/uncacheable-keys.ts';
 import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
-import { fallbackInUse } from '../../pools/choose-pool.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
+import { endFetch, knownVerdict, recordVerdict } from './outcome.ts';
 
 /** Well below the TTL of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
 
-/**
- * False for all but a full GET. A range request has a fill token (the permission to store), but no other request waits
- * for it.
- */
-export function holdsLease({ request: { method }, fields }: RequestContext): boolean {
-  return method === 'GET' && !isPartialRequest({ method, fields });
+/** The shard must hear that the response is arriving before it takes the fetch for overdue. */
+const FIRST_REPORT_MS = 1_000;
+
+/** Unless it may store the head of a sliced file, a range request has only a fill token, and no other request waits for it. */
+export function holdsLease(ctx: RequestContext): boolean {
+  return ctx.method === 'GET' && (ctx.route.cache.maxSlicedBytes > 0 || !isPartialRequest(ctx));
 }
 
 interface Leased {
@@ -36,77 +32,60 @@ interface Leased {
 
 /** Renews the lease, and keeps the request alive, until the returned function is called. */
 export function holdLease(ctx: RequestContext, cached: Miss): () => void {
-  if (cached.type === 'bypass' && cached.leads) return holdBypassFetch(ctx, cached.leads);
-  if (cached.type !== 'forward' || cached.lease === null || !holdsLease(ctx)) return () => {};
-  const { key, lease } = cached;
-  const { edge } = ctx;
+  const { fetch } = cached;
+  const leased = cached.type === 'forward' && cached.lease !== null && holdsLease(ctx) ? cached : null;
+  if (leased === null && fetch === undefined) return () => {};
   ctx.isFetchShared = true;
-  const localFetch = new LocalFetch(fetchIdOf(lease), edge.now());
-  edge.flights.setLocalFetch(flightKeyOf(key, cached.flight), localFetch, edge.now());
-  const fallback = ctx.currentFallbackPool();
-  const stopRenewing = startRenewingLease(ctx, key, lease, () => {
-    localFetch.heartbeat(edge.now());
-    if (fallback === null || fallback === latestFallback(ctx)) return;
-    // The outage is over, so this fetch can serve no other request. The next one gets the lease.
-    localFetch.end();
-    releaseLeaseInBackground(ctx, cached);
+  const stopRenewing = keepAlive(ctx, () => {
+    if (fetch) fetch.seenAt = ctx.edge.now();
+    if (leased?.lease) renew(ctx, leased.key, leased.lease, false);
   });
   return () => {
-    // If the response was shared, `finishFill` ends this after storing it.
-    if (localFetch.response === null) localFetch.end();
+    // If the response was shared, the fetch ends with its body.
+    if (fetch?.response === null) void endFetch(ctx, fetch);
     stopRenewing();
   };
 }
 
-/**
- * The fallback pool in use by the latest health statuses. A request keeps the snapshot that it began with, so
- * `currentFallbackPool` never sees them change.
- */
-function latestFallback(ctx: RequestContext): string | null {
-  const { edge, route, splitPool, target, received, clientIp, request } = ctx;
-  const snapshot = edge.snapshots.peek() ?? ctx.snapshot;
-  const selection = { snapshot, target, received, clientIp, request };
-  return fallbackInUse(edge, selection, splitPool ?? route.pool ?? '', edge.now());
-}
-
-/** Holds the lease of a background fetch, which other requests do not wait for. */
-export function holdBackgroundLease(ctx: RequestContext, { key, lease }: Leased): () => void {
-  return lease === null || !holdsLease(ctx) ? () => {} : startRenewingLease(ctx, key, lease, () => {});
-}
-
-function holdBypassFetch(ctx: RequestContext, running: BypassFetch): () => void {
-  const { edge } = ctx;
-  ctx.isFetchShared = true;
-  const stopRenewing = keepAlive(ctx, () => running.heartbeat(edge.now()));
-  return () => {
-    if (running.response === null) edge.bypassFetches.end(running, null);
-    stopRenewing();
-  };
-}
-
+/** For a holder that is making progress, so that no other request overtakes it. `beganAt` is when it got the lease. */
 export function startRenewingLease(
   ctx: RequestContext,
   key: string,
   lease: FillToken,
-  heartbeat: () => void,
+  heartbeat = () => {},
+  beganAt = ctx.edge.now(),
 ): () => void {
-  return keepAlive(ctx, () => {
+  const report = (): void => {
     heartbeat();
-    ctx.executionCtx.waitUntil(ctx.edge.shards.cache.renew(ctx.snapshot.shardMap, key, lease));
-  });
+    renew(ctx, key, lease, true);
+  };
+  return keepAlive(ctx, report, Math.max(0, beganAt + FIRST_REPORT_MS - ctx.edge.now()));
 }
 
-function keepAlive({ executionCtx }: RequestContext, heartbeat: () => void): () => void {
+function renew(
+  { edge, snapshot, executionCtx }: RequestContext,
+  key: string,
+  token: FillToken,
+  isResponding: boolean,
+): void {
+  executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token, isResponding));
+}
+
+function keepAlive(
+  { executionCtx }: RequestContext,
+  heartbeat: () => void,
+  firstMs = RENEW_EVERY_MS,
+): () => void {
   let timer: ReturnType<typeof setTimeout>;
   const { promise: stopped, resolve: stopRenewing } = Promise.withResolvers<void>();
   executionCtx.waitUntil(stopped);
-  const renewLater = (): void => {
+  const renewLater = (ms: number): void => {
     timer = setTimeout(() => {
       heartbeat();
-      renewLater();
-    }, RENEW_EVERY_MS);
+      renewLater(RENEW_EVERY_MS);
+    }, ms);
   };
-  renewLater();
+  renewLater(firstMs);
   return () => {
     clearTimeout(timer);
     stopRenewing();
@@ -117,15 +96,18 @@ function keepAlive({ executionCtx }: RequestContext, heartbeat: () => void): () 
  * Returns a function to call for each piece of the body. It renews the lease, which therefore expires if the origin
  * stalls.
  */
-export function reportProgress(ctx: RequestContext, key: string, token: FillToken): () => void {
-  if (!holdsLease(ctx)) return () => {};
-  const { edge, snapshot, executionCtx } = ctx;
-  let renewedAt = edge.now();
+export function reportProgress(
+  ctx: RequestContext,
+  key: string,
+  token: FillToken,
+  beganAt: number,
+): () => void {
+  let dueAt = holdsLease(ctx) ? beganAt + FIRST_REPORT_MS : Infinity;
   return () => {
-    const nowMs = edge.now();
-    if (nowMs - renewedAt < RENEW_EVERY_MS) return;
-    renewedAt = nowMs;
-    executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token));
+    const nowMs = ctx.edge.now();
+    if (nowMs < dueAt) return;
+    dueAt = nowMs + RENEW_EVERY_MS;
+    renew(ctx, key, token, true);
   };
 }
 
@@ -144,19 +126,19 @@ export async function releaseLease(
   token: FillToken,
   failedPool?: string,
 ): Promise<void> {
-  if (holdsLease(ctx)) await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool);
+  if (holdsLease(ctx))
+    await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool, knownVerdict(ctx));
 }
 
 /** The request's headers, without its conditions if the response may fill the cache: a 304 would serve only this client. */
-export function fieldsToFill(ctx: RequestContext, { key, lease }: Leased, pool: RuntimePool): Fields {
+export function fieldsToFill(ctx: RequestContext, { lease }: Leased): Fields {
+  const fields = withoutConditions(ctx.fields);
+  if (fields.length === ctx.fields.length || lease === null || isPartialRequest(ctx)) return ctx.fields;
+  const verdict = knownVerdict(ctx);
   const mayFill =
-    lease !== null &&
-    holdsLease(ctx) &&
-    // Responses to credentials are seldom shared.
-    ctx.credentials.headers.length === 0 &&
-    !ctx.edge.uncacheable.has(keyInPool(key, ctx.fallbackNameOf(pool))) &&
+    (verdict ? verdict.outcome === 'shared' : clientKindOf(ctx) !== SIGNED_IN) &&
     !namesDirective(requestControlOf(ctx, ctx.route.cache.requestDirectives), 'no-store');
-  return mayFill ? withoutConditions(ctx.fields) : ctx.fields;
+  return mayFill ? fields : ctx.fields;
 }
 
 /** Records that the origin has not seen the client's conditions, so that the edge evaluates them. */
@@ -178,6 +160,7 @@ export async function fetchUnderLease(
 ): Promise<OriginOutcome> {
   const outcome = await fetchOrigin(ctx, pool, fields);
   if (outcome.type === 'failed') {
+    recordVerdict(ctx, 'failed', { mayConcernOneClient: true });
     releaseLeaseInBackground(ctx, cached);
     discardBodies(cached);
   }

@@ -4,19 +4,21 @@
 // it, as long as the shard is reachable. "bytes=0-" requests the full response itself and needs none of this.
 
 import { decideBackgroundFill, isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
+import { fetchIdOf } from '../../../../core/leases/lease.ts';
 import type { Reservation } from '../../../../core/memory-budget.ts';
 import { discard } from '../../../../runtime/discard.ts';
 import { holdMemory } from '../../../../runtime/hold-memory.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { RequestContext } from '../../request/request-context.ts';
-import { discardBodies, type Miss } from '../cache-result.ts';
+import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
 import { holdLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { exchangeOf } from '../exchange.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
 import { lookUp } from '../shard/send-lookup.ts';
 import { fetchForCache } from './refresh.ts';
-import { leadFetch } from './shard-bypass.ts';
 import type { BackgroundFill } from './store.ts';
+import { BYPASS } from './unleased-fetch.ts';
 
 /**
  * Ranges up to this length are stored before the full response is fetched: if the range is a prefix, only the remainder
@@ -33,7 +35,7 @@ export function startBackgroundFill(
   cached: Miss,
   origin: OriginResult,
 ): BackgroundFill | null {
-  const isBypass = cached.type === 'bypass' && cached.leads !== undefined;
+  const isBypass = cached.type === 'bypass' && cached.fetch !== undefined;
   if ((cached.type !== 'forward' && !isBypass) || !isPartialRequest(ctx)) return null;
   const { key } = ctx.keyedUrl;
   const { route, edge, executionCtx } = ctx;
@@ -44,14 +46,19 @@ export function startBackgroundFill(
     const detail = route.cache.maxSlicedBytes > 0 ? null : decision.reason;
     return detail === null ? null : { detail, onRangeDone: null };
   }
-  if (!edge.backgroundFills.begin(key, edge.now())) return null;
+  // One at a time, so that requests for a few bytes cannot make origins send unlimited amounts.
+  const end = edge.urls.open(key, edge.now()).beginTask('background fill', edge.now());
+  if (end === null) return null;
   const reservation = edge.budget.reserve(decision.bytesMax);
   if (reservation === null) {
     edge.telemetry.recordNoMemory(executionCtx);
-    edge.backgroundFills.end(key, false, edge.now());
+    end(false, edge.now());
     return { detail: 'no-memory', onRangeDone: null };
   }
-  const begin = () => holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), isBypass, reservation));
+  const begin = () =>
+    holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), isBypass, reservation)).then((isStored) =>
+      end(isStored, edge.now()),
+    );
   if (!isBypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
     return { detail: 'whole-follows', onRangeDone: begin };
   }
@@ -63,26 +70,29 @@ async function fetchFullResponse(
   ctx: RequestContext,
   isBypass: boolean,
   reservation: Reservation,
-): Promise<void> {
-  const { edge } = ctx;
+): Promise<boolean> {
+  const { urls, now } = ctx.edge;
   const { key } = ctx.keyedUrl;
-  let isStored = false;
-  let stopRenewing = (): void => {};
-  try {
-    const cached = isBypass ? (leadFetch(ctx) ?? true) : await acquireLease(ctx, key);
-    if (typeof cached === 'boolean') isStored = cached;
-    else {
-      stopRenewing = holdLease(ctx, cached);
-      isStored = await fetchForCache(ctx, cached, reservation);
-    }
-  } finally {
-    stopRenewing();
-    edge.backgroundFills.end(key, isStored, edge.now());
-  }
+  if (
+    isBypass &&
+    urls
+      .peek(key)
+      ?.fetches(now())
+      .some(({ request }) => request.form === 'full')
+  )
+    return true;
+  const miss = isBypass ? BYPASS : await acquireLease(ctx, key);
+  if (typeof miss === 'boolean') return miss;
+  const leaseId = miss.type === 'forward' && miss.lease !== null ? fetchIdOf(miss.lease) : null;
+  const cached = { ...miss, fetch: urls.beginFetch(key, sharingRequestOf(ctx), leaseId, now()) };
+  // It may complete a part that was read before the others arrived.
+  if (!isBypass) cached.fetch.servesUpTo = 0;
+  const stopRenewing = holdLease(ctx, cached);
+  return fetchForCache(ctx, cached, reservation).finally(stopRenewing);
 }
 
 /** Returns the miss with the lease. Without a lease, returns whether the full response is known to be stored. */
-async function acquireLease(ctx: RequestContext, key: string): Promise<Miss | boolean> {
+async function acquireLease(ctx: RequestContext, key: string): Promise<CacheForward | boolean> {
   const lookup = await lookUp(ctx, { level: 'bounded', wantLease: true });
   const cached = toCacheResult(lookup, key);
   if (cached.type === 'hit') {

@@ -2,7 +2,7 @@
 // The lease, a token that the shard granted at the lookup, ensures that only one of many requests stores it, and only
 // if there has been no purge since.
 
-import { flightKeyOf } from '../../../../core/cache/coalescing/flight-id.ts';
+import { judgeResponse } from '../../../../core/cache/coalescing/judge-response.ts';
 import type { LocalFetch } from '../../../../core/cache/coalescing/local-fetch.ts';
 import { lengthOf, type Segments, sliceOf } from '../../../../core/cache/coalescing/segments.ts';
 import { FIRST_BYTES, type SharedBody } from '../../../../core/cache/coalescing/shared-body.ts';
@@ -13,22 +13,20 @@ import { encodeStored, type StoredResponse } from '../../../../core/cache/stored
 import { type CombinedRanges, combineRanges } from '../../../../core/cache/storing/combine-ranges.ts';
 import { fetcherOf } from '../../../../core/cache/storing/fetcher.ts';
 import { decidePostStorable } from '../../../../core/cache/storing/post-response.ts';
-import { withoutRange } from '../../../../core/cache/storing/range-fill.ts';
+import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
 import { asWhole, isSliced, slicingRefusal, wholeBytesOf } from '../../../../core/cache/storing/slices.ts';
-import type { Exchange, NotStoredReason, ReceivedResponse } from '../../../../core/cache/storing/storable.ts';
+import type { Exchange, ReceivedResponse } from '../../../../core/cache/storing/storable.ts';
 import {
+  type Cached,
   decideStorableOver,
   decideSuperseding,
   type Superseding,
 } from '../../../../core/cache/storing/supersede.ts';
-import { namesDirective, parseCacheControl } from '../../../../core/http/caching/cache-control.ts';
 import { isEventStream } from '../../../../core/http/event-stream.ts';
-import { type Fields, fieldValue } from '../../../../core/http/fields.ts';
+import { fieldValue } from '../../../../core/http/fields.ts';
 import type { FillToken } from '../../../../core/replication/state/commands.ts';
-import { fetchIdOf } from '../../../../core/replication/state/commands.ts';
 import { discard } from '../../../../runtime/discard.ts';
 import { sliceBindingsOf } from '../../../isolate/slice-bindings.ts';
-import { keyInPool, keyOfFailedOverFetch, keyOfPosts } from '../../../isolate/uncacheable-keys.ts';
 import { INLINE_BODY_BYTES } from '../../../shards/staging.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { BodyEnd, BufferOptions } from '../../bodies/body-source.ts';
@@ -36,7 +34,8 @@ import { bufferStored } from '../../bodies/buffer-stored.ts';
 import { recordOutgrown } from '../../diagnostics/diagnose-request.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { CacheForward, CacheResult, PartialEntry } from '../cache-result.ts';
-import { holdBackgroundLease, holdsLease, releaseLease, reportProgress } from '../coalescing/lease.ts';
+import { holdsLease, releaseLease, reportProgress, startRenewingLease } from '../coalescing/lease.ts';
+import { endFetch, knownVerdict, recordVerdict, shareResponse } from '../coalescing/outcome.ts';
 import { cacheFillInMemory } from '../copies/memory-lookup.ts';
 import { exchangeOf } from '../exchange.ts';
 import type { PurgingFill } from '../shard/purge-keys.ts';
@@ -47,7 +46,9 @@ export type FillPlan =
       readonly type: 'fill';
       readonly key: string;
       readonly token: FillToken;
-      readonly flight?: string | undefined;
+      readonly fetch?: LocalFetch | undefined;
+      /** The shard must hear the new verdict, which a fill does not carry. */
+      readonly hasNews?: boolean;
       readonly stored: StoredResponse;
       readonly variant: string;
       readonly keepMs: number;
@@ -89,19 +90,13 @@ export function planFill(
   const { key, token } = plan;
   const keep = bufferOptionsFor(ctx, origin, {
     share: (body) => shareFill(ctx, plan, body),
-    onProgress: reportProgress(ctx, key, token),
-    onCopyDropped(isUnshareable, reason) {
+    onProgress: reportProgress(ctx, key, token, origin.requestedAt),
+    onCopyDropped(reason) {
       if (origin.response.bodyBytes === null) recordOutgrown(ctx, reason);
-      if (isUnshareable) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
       abandonFill(ctx, cached, plan.superseding, plan.stored.status);
     },
   });
   return { plan, keep };
-}
-
-interface Sharing extends Pick<BufferOptions, 'share' | 'onProgress'> {
-  /** `isUnshareable`: further requests should not wait for each other's fetches. */
-  onCopyDropped(isUnshareable: boolean, reason: 'too-large' | 'no-memory'): void;
 }
 
 /**
@@ -109,10 +104,11 @@ interface Sharing extends Pick<BufferOptions, 'share' | 'onProgress'> {
  * that have joined it.
  */
 export function bufferOptionsFor(
-  { edge, route, method, executionCtx }: RequestContext,
+  ctx: RequestContext,
   { response }: OriginResult,
-  sharing: Sharing,
+  sharing: Pick<BufferOptions, 'share' | 'onProgress' | 'onCopyDropped'>,
 ): BufferOptions {
+  const { edge, route, method, executionCtx } = ctx;
   const memory = edge.budget.open();
   const hasMemory = method === 'HEAD' || memory.resize(response.bodyBytes ?? FIRST_BYTES);
   if (!hasMemory) edge.telemetry.recordNoMemory(executionCtx);
@@ -129,13 +125,15 @@ export function bufferOptionsFor(
     onProgress: sharing.onProgress,
     onCopyDropped(reason) {
       if (reason === 'no-memory' && hasMemory) edge.telemetry.recordNoMemory(executionCtx);
-      sharing.onCopyDropped(reason === 'too-large' || !isShared, reason);
+      if (reason === 'too-large' || !isShared)
+        recordVerdict(ctx, reason === 'too-large' ? 'uncacheable' : 'failed');
+      sharing.onCopyDropped(reason);
     },
   };
 }
 
 function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginResult): FillPlan {
-  const { route, edge } = ctx;
+  const { route } = ctx;
   const { response, sentFields = ctx.fields } = origin;
   const bytes = wholeBytesOf(response, response.bodyBytes) ?? 0;
   const isLarge = bytes > route.cache.maxObjectBytes;
@@ -146,29 +144,17 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   const fields = joined?.response.status === 200 ? withoutRange(sentFields) : sentFields;
   const received = { ...exchangeOf(ctx, origin, fields), response: joined?.response ?? response };
   const { status } = received.response;
-  const fallback = ctx.fallbackNameOf(origin.pool);
-  if (isFailedOverByRetry(ctx, fallback)) edge.uncacheable.add(keyOfFailedOverFetch(cached.key));
   // A 200 may be a fragment too, which only its own headers and the request's show.
   const exchange = usesSlices && status === 206 ? asWhole(received, bytes) : received;
   const known = cachedOf(cached);
   const decision = decideStorableOver(known, exchange, route.cache);
   const superseding = known ? decideSuperseding(known, exchange, decision, route.cache) : 'unaffected';
-  if (decision.type === 'not-stored' || refusal !== null) {
-    // The other clients of a cached page go on sharing their fetches, whoever is refused.
-    const isRefused = status >= 300 && status < 500;
-    const isRequestSpecific =
-      (isRefused && known !== null) ||
-      // Otherwise clients that poll would keep their URL uncacheable for ever.
-      (status === 304 && !isPrivate(response.fields)) ||
-      (decision.type === 'not-stored' && REQUEST_SPECIFIC_REASONS.has(decision.reason));
-    // One refused or signed-in client must not send all who wait for its fetch to the origin.
-    const mayBePersonal = ctx.credentials.headers.length > 0 || fieldValue(fields, 'cookie') !== undefined;
-    if (refusal !== null || !isRequestSpecific)
-      rememberUncacheable(ctx, cached.key, fallback, refusal === null && (isRefused || mayBePersonal));
-    const removal = abandonFill(ctx, cached, superseding, status);
-    return { type: 'none', reason: decision.type === 'not-stored' ? decision.reason : refusal, removal };
-  }
-  edge.uncacheable.delete(keyInPool(cached.key, fallback));
+  const reason = decision.type === 'not-stored' ? decision.reason : refusal;
+  // Ranges wait for each other only for the head of a sliced file.
+  const unshared = reason ?? (isPartialRequest(ctx) && !usesSlices ? 'range' : null);
+  const hasNews = holdsLease(ctx) && recordResponse(ctx, exchange, unshared, known);
+  if (decision.type === 'not-stored' || refusal !== null)
+    return { type: 'none', reason, removal: abandonFill(ctx, cached, superseding, status) };
   const { variant, keepMs } = decision;
   // The generation is never derived from the ETag, which an origin may reuse after a purge.
   const stored = usesSlices
@@ -184,17 +170,13 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
   if (plan.type === 'fill') {
     // An error for this variant is stored, and may apply to the stale ones too.
     if (superseding === 'unconfirmed') abandonFill(ctx, { ...cached, lease: null }, superseding, status);
-    return plan;
+    return { ...plan, hasNews };
   }
+  if (cached.lease !== null) recordVerdict(ctx, 'uncacheable');
   // Without the lease, another request is fetching the replacement, and a purge would refuse its fill.
   const isLeftToOther = superseding === 'replaced' && cached.lease === null;
   const leased = { ...cached, crawlToken: null };
   return { ...plan, removal: abandonFill(ctx, leased, isLeftToOther ? 'unaffected' : superseding, status) };
-}
-
-function isPrivate(fields: Fields): boolean {
-  const control = parseCacheControl(fields);
-  return namesDirective(control, 'private') || namesDirective(control, 'no-store');
 }
 
 function whyNotSliced(
@@ -218,22 +200,23 @@ function mayStorePart(
   return fits && lease !== null && edge.parts.tryAcquire(key, range, edge.now());
 }
 
-function rememberUncacheable(
+/** Records what the response shows about sharing. Returns true if that is news. */
+export function recordResponse(
   ctx: RequestContext,
-  key: string,
-  fallback: string | null,
-  mayConcernOneClient = false,
-): void {
-  if (!holdsLease(ctx)) return;
-  if (mayConcernOneClient) ctx.edge.uncacheable.addIfRepeated(keyInPool(key, fallback));
-  else ctx.edge.uncacheable.add(keyInPool(key, fallback));
+  exchange: Exchange,
+  refusal: string | null,
+  cached: Cached | null,
+): boolean {
+  // A response from a fallback pool that only a retry has reached satisfies none of the waiting requests.
+  if (fallbackOf(exchange) !== ctx.currentFallbackPool())
+    return ctx.attempts?.some(({ kind }) => kind === 'retry') === true && recordVerdict(ctx, 'failed');
+  const judged = judgeResponse(exchange, refusal, { cached, verdict: knownVerdict(ctx) }, ctx.route.cache);
+  return judged !== null && recordVerdict(ctx, judged.outcome, judged);
 }
 
-/** A response from a fallback pool that only a retry has reached satisfies none of the waiting requests. */
-function isFailedOverByRetry(ctx: RequestContext, fallback: string | null): boolean {
-  if (fallback === null || !holdsLease(ctx) || fallback === ctx.currentFallbackPool()) return false;
-  return ctx.attempts?.some(({ kind }) => kind === 'retry') ?? false;
-}
+/** A claim that says that responses to POSTs of a URL cannot be stored. */
+export const POSTS_UNSTORED = 'posts unstored';
+const POSTS_UNSTORED_MS = 10_000;
 
 /**
  * Returns one command that purges the URL and stores a POST's response for later GETs, or null if it cannot be stored.
@@ -257,7 +240,7 @@ export function planPostFill(
   const read = decision.type === 'storable' ? storedTagsOf(decision.stored.fields, change.key, ctx) : null;
   const isStored = isComplete && bytes.byteLength <= route.cache.maxObjectBytes && read?.type === 'tags';
   if (decision.type === 'not-stored' || !isStored) {
-    edge.uncacheable.add(keyOfPosts(change.key));
+    edge.urls.open(change.key, edge.now()).hold(POSTS_UNSTORED, POSTS_UNSTORED_MS, edge.now());
     return null;
   }
   const { stored, variant, keepMs } = decision;
@@ -294,47 +277,27 @@ function joinedWith(
 /** Plans to store the response under its tags. Needs the lease. */
 export function planToStore(
   ctx: RequestContext,
-  { key, lease, flight, reason, isWatched }: CacheForward,
+  { key, lease, fetch, reason, isWatched }: CacheForward,
   stored: Pick<PlannedFill, 'stored' | 'variant' | 'keepMs' | 'superseding'>,
   body: Pick<PlannedFill, 'expectedBytes' | 'join' | 'isStored'>,
 ): FillPlan {
   if (lease === null) return { type: 'none', reason };
   const read = storedTagsOf(stored.stored.fields, key, ctx);
   if (read.type === 'refused') return { type: 'none', reason: read.reason };
-  return { type: 'fill', key, token: lease, flight, ...stored, tags: read.tags, ...body, isWatched };
+  return { type: 'fill', key, token: lease, fetch, ...stored, tags: read.tags, ...body, isWatched };
 }
-
-/** Reasons that concern only this request: others go on waiting for each other's responses. */
-const REQUEST_SPECIFIC_REASONS: ReadonlySet<NotStoredReason> = new Set<NotStoredReason>([
-  'head',
-  'range',
-  'content-range',
-  'request-no-store',
-  'vary-undecodable',
-  'error-to-odd-request',
-]);
 
 /** Offers the response to the coalesced requests that wait for it in this isolate. */
 export function shareFill(ctx: RequestContext, plan: PlannedFill, body: SharedBody | Uint8Array): void {
   // A part that is still to be joined is not what the response's fields describe.
-  if (plan.join === null) localFetchOf(ctx, plan)?.share({ stored: plan.stored, body }, ctx.edge.now());
-}
-
-/** Returns null if no request in this isolate can wait for the fetch, as when it has no lease. */
-function localFetchOf(ctx: RequestContext, { key, token, flight }: PlannedFill): LocalFetch | null {
-  return holdsLease(ctx)
-    ? ctx.edge.flights.localFetchById(flightKeyOf(key, flight), fetchIdOf(token), ctx.edge.now())
-    : null;
+  if (plan.join === null) shareResponse(ctx, plan.fetch, { stored: plan.stored, body, tags: plan.tags });
 }
 
 /** Stores a body that arrived complete. Returns undefined if there is nothing to wait for. */
 export function finishFill(ctx: RequestContext, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
   if (plan.type === 'none') return undefined;
-  const localFetch = localFetchOf(ctx, plan);
-  localFetch?.heartbeat(ctx.edge.now());
-  return fill(ctx, plan, end).finally(() => {
-    localFetch?.end();
-  });
+  if (plan.fetch) plan.fetch.seenAt = ctx.edge.now();
+  return fill(ctx, plan, end).finally(() => endFetch(ctx, plan.fetch));
 }
 
 async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promise<void> {
@@ -353,7 +316,7 @@ async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promi
     }
   }
   discard(join?.part.body);
-  if (received !== null) rememberUncacheable(ctx, key, fallbackOf(plan.stored));
+  if (received !== null) recordVerdict(ctx, 'failed');
   await releaseLease(ctx, key, token);
 }
 
@@ -365,9 +328,12 @@ async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Pr
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
   // Sending the chunks can take longer than a lease lasts.
   const stopRenewing =
-    lengthOf(body) > INLINE_BODY_BYTES ? holdBackgroundLease(ctx, { key, lease: token }) : undefined;
+    lengthOf(body) > INLINE_BODY_BYTES && holdsLease(ctx)
+      ? startRenewingLease(ctx, key, token, undefined, stored.requestedAt)
+      : undefined;
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
   cacheFillInMemory(ctx, { key, tags, isWatched }, { stored, body }, outcome, sentAt);
+  if (plan.hasNews) ctx.executionCtx.waitUntil(releaseLease(ctx, key, token));
 }

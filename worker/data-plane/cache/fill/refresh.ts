@@ -2,14 +2,14 @@
 // request among all edges that holds the shard's lease fetches a new one from the origin. It carries that client's
 // headers, but not its conditional headers, which refer to the client's own copy. background-fill.ts uses
 // `fetchForCache` too.
-import { fallbackOf } from '../../../../core/cache/fallback.ts';
+
+import { isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { fieldsToRefresh } from '../../../../core/cache/storing/revalidation.ts';
 import { variantOf } from '../../../../core/cache/storing/storable.ts';
 import { hasValidator } from '../../../../core/cache/validators.ts';
 import type { Reservation } from '../../../../core/memory-budget.ts';
 import { discard } from '../../../../runtime/discard.ts';
-import { keyInPool } from '../../../isolate/uncacheable-keys.ts';
 import type { LookupOptions } from '../../../shards/cache-client.ts';
 import { selectPool } from '../../attempts/select-pool.ts';
 import { SharedBodyReader } from '../../bodies/send-shared.ts';
@@ -23,7 +23,8 @@ import {
   type Miss,
   type StaleEntry,
 } from '../cache-result.ts';
-import { holdBackgroundLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { holdLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { knownVerdict } from '../coalescing/outcome.ts';
 import { forward } from '../forward/forward.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
 import { lookUp, sendLookup } from '../shard/send-lookup.ts';
@@ -99,7 +100,7 @@ async function runRefresh(
   cached: CacheForward,
   readStale: (() => Promise<StaleEntry | null>) | null,
 ): Promise<void> {
-  const stopRenewing = holdBackgroundLease(ctx, cached);
+  const stopRenewing = holdLease(ctx, cached);
   try {
     await fetchForCache(ctx, readStale === null ? cached : { ...cached, stale: await readStale() });
   } finally {
@@ -122,9 +123,7 @@ export async function fetchForCache(
   const origin = await forward(ctx, cached, await selectPool(ctx));
   reservation?.release();
   if (origin.type === 'failed') return false;
-  const fallback = origin.type === 'from-stale' ? fallbackOf(origin.stored) : ctx.fallbackNameOf(origin.pool);
-  const leader = cached.type === 'bypass' ? cached.leads?.leader : undefined;
-  const isShared = () => !ctx.edge.uncacheable.has(leader?.id ?? keyInPool(ctx.keyedUrl.key, fallback));
+  const isShared = () => !isUnshared(knownVerdict(ctx));
   if (origin.type === 'from-stale') {
     await storeRevalidated(ctx, origin);
     discard(origin.body);

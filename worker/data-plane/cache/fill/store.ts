@@ -2,11 +2,10 @@
 // the client and, if the response may be cached, buffers it on the way and writes it to the shard. Also stores a stale
 // response again after a 304.
 
-import { fallbackOf } from '../../../../core/cache/fallback.ts';
+import { varyNamesOf } from '../../../../core/cache/coalescing/flight-id.ts';
 import { isSliced, type SlicedResponse } from '../../../../core/cache/storing/slices.ts';
 import { variantOf } from '../../../../core/cache/storing/storable.ts';
 import { idleLimitMs } from '../../../../core/idle-limit.ts';
-import { keyInPool } from '../../../isolate/uncacheable-keys.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { BodyFault } from '../../attempts/record-outcome.ts';
 import type { BodyEnd } from '../../bodies/body-source.ts';
@@ -17,12 +16,13 @@ import { hasNoContent } from '../../origin/origin-message.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { Miss } from '../cache-result.ts';
 import { releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { recordVerdict } from '../coalescing/outcome.ts';
 import { recipientOf } from '../coalescing/resume-body.ts';
 import type { FromStale } from '../forward/from-stale.ts';
 import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './fill.ts';
 import { updateByHead } from './head-update.ts';
-import { shareBypass } from './shard-bypass.ts';
 import { abandonFill } from './superseded.ts';
+import { BYPASS, shareUnleased } from './unleased-fetch.ts';
 
 /** The background fetch of the full response when the client gets a range. */
 export interface BackgroundFill {
@@ -71,12 +71,17 @@ export function store(
   }
   const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(ctx, cached, origin);
   if (updating) executionCtx.waitUntil(updating);
-  const leads = cached.type === 'bypass' ? cached.leads : undefined;
-  const bypass = leads && shareBypass(ctx, leads, origin, backgroundFill?.detail === 'whole-follows');
-  const keep = filling ?? bypass?.keep ?? null;
+  const isBypass = cached.type === 'bypass' && cached.reason === BYPASS.reason;
+  const isUnleased =
+    isBypass || (cached.type === 'forward' && cached.lease === null && cached.fetch !== undefined);
+  const hasBackgroundFill = backgroundFill?.detail === 'whole-follows';
+  const unleased = isUnleased
+    ? shareUnleased(ctx, cached.fetch, origin, { isBypass, hasBackgroundFill })
+    : null;
+  const keep = filling ?? unleased?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
-    const filled = bypass ? bypass.finish(end) : finishFill(ctx, fill, end);
+    const filled = unleased ? unleased.finish(end) : finishFill(ctx, fill, end);
     return backgroundFill?.onRangeDone
       ? Promise.resolve(filled).then(backgroundFill.onRangeDone, backgroundFill.onRangeDone)
       : filled;
@@ -116,11 +121,12 @@ const REVALIDATED = { expectedBytes: null, join: null, isStored: true } as const
 export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale): Promise<boolean> {
   const { cached, stored, keepMs, buffered, isWithdrawn = false } = fromStale;
   if (buffered === null) {
-    if (fromStale.reason === 'no-memory') {
-      ctx.edge.telemetry.recordNoMemory(ctx.executionCtx);
-      // Otherwise the waiting requests would revalidate one after the other.
-      ctx.edge.uncacheable.add(keyInPool(cached.key, fallbackOf(stored)));
-    }
+    const lacksMemory = fromStale.reason === 'no-memory';
+    if (lacksMemory) ctx.edge.telemetry.recordNoMemory(ctx.executionCtx);
+    // Otherwise the waiting requests would revalidate one after the other.
+    if (lacksMemory) recordVerdict(ctx, 'failed');
+    else if (keepMs === 0 && fromStale.origin?.response.status === 304)
+      recordVerdict(ctx, 'uncacheable', { mayConcernOneClient: true });
     const isInDoubt = isWithdrawn && (cached.stale?.stored.freshUntilAt ?? Infinity) <= ctx.edge.now();
     await abandonFill(ctx, cached, isInDoubt ? 'unconfirmed' : 'unaffected');
     return false;
@@ -137,9 +143,11 @@ export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale
     return false;
   }
   shareFill(ctx, plan, buffered.body);
-  const filled = finishFill(ctx, plan, { type: 'complete', bytes: buffered.segments });
+  const filled = finishFill(
+    ctx,
+    { ...plan, hasNews: recordVerdict(ctx, 'shared', { vary: varyNamesOf([stored]) }) },
+    { type: 'complete', bytes: buffered.segments },
+  );
   if (filled) ctx.executionCtx.waitUntil(filled.finally(buffered.close));
-  // Range requests that wait for a head look it up as soon as this one goes on.
-  if (isSliced(stored)) await filled;
   return true;
 }

@@ -46,6 +46,8 @@ export function abandonFill(
   if (!isReplaced || cached.hasFreshVariant)
     releaseLeaseInBackground(ctx, { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null });
   if (stored === undefined || superseding === 'unaffected') return undefined;
+  // Of requests that go in parallel, the one with the lease confirms.
+  if (!isReplaced && cached.reason === 'fetch-under-way') return undefined;
   const remove = () => removeStale(ctx, cached, stored);
   const removal = isReplaced ? remove() : removeIfWithdrawn(ctx, stored, status, remove);
   ctx.executionCtx.waitUntil(removal);
@@ -84,11 +86,12 @@ export async function removeIfWithdrawn(
   const { edge, keyedUrl, executionCtx } = ctx;
   // Refused bots and signed-in users use up their own rate, so they do not hide that a page is gone for everybody.
   const hasCookies = fieldValue(ctx.fields, 'cookie') !== undefined;
-  const doubt = JSON.stringify([keyedUrl.key, stored.keyParts, status, hasCookies]);
-  if (!edge.confirmations.begin(doubt, edge.now())) return false;
+  const doubt = JSON.stringify([stored.keyParts, status, hasCookies]);
+  const end = edge.urls.open(keyedUrl.key, edge.now()).beginTask(doubt, edge.now());
+  if (end === null) return false;
   const conclude = async (isWithdrawn: boolean | null): Promise<boolean> => {
     if (isWithdrawn) await remove();
-    edge.confirmations.end(doubt, isWithdrawn === true, edge.now());
+    end(isWithdrawn === true, edge.now());
     return isWithdrawn === true;
   };
   const first = await confirm(ctx, stored);

@@ -21,7 +21,7 @@ export async function forward(
 ): Promise<OriginOutcome | FromStale> {
   mirror(ctx);
   // A 304 would be of use only to this client, not to the requests that share the fetch.
-  if (cached.type === 'bypass' && cached.leads) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
+  if (cached.type === 'bypass' && cached.fetch) return fetchOrigin(ctx, pool, withoutConditions(ctx.fields));
   if (cached.type !== 'forward') return fetchOrigin(ctx, pool, ctx.fields);
   const { part, offered, stale } = cached;
   if (part?.rest) return completePartial(ctx, cached, part, pool);
@@ -33,6 +33,6 @@ export async function forward(
       return revalidate(ctx, cached, stale, pool);
     discard(stale.body);
   }
-  const fields = fieldsToFill(ctx, cached, pool);
+  const fields = fieldsToFill(ctx, cached);
   return markUnconditional(ctx, await fetchUnderLease(ctx, cached, pool, fields), fields);
 }

@@ -24,7 +24,7 @@ export async function offerVariants(
   cached: CacheForward,
   pool: RuntimePool,
 ): Promise<OriginOutcome | FromStale> {
-  const own = fieldsToFill(ctx, cached, pool);
+  const own = fieldsToFill(ctx, cached);
   const sentFields = fieldsToOffer(own, cached.offered);
   const outcome = markUnconditional(ctx, await fetchUnderLease(ctx, cached, pool, sentFields), own);
   if (outcome.type === 'failed' || outcome.response.status !== 304) return outcome;

@@ -1,5 +1,6 @@
 // Revalidates a stale response with a conditional request to the origin (RFC 9111 §4.3.3). If the origin fails, the
 // stale response may be served anyway (stale-if-error; RFC 9111 §4.2.4, RFC 5861 §4).
+
 import { fallbackOf } from '../../../../core/cache/fallback.ts';
 import { decideOnOriginFailure, type OriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { canServe } from '../../../../core/cache/serving/respond.ts';
@@ -22,6 +23,7 @@ import {
   markUnconditional,
   releaseLeaseInBackground,
 } from '../coalescing/lease.ts';
+import { knownVerdict } from '../coalescing/outcome.ts';
 import { type FromStale, openStale } from './from-stale.ts';
 
 const ON_ERROR = { keepMs: 0, reason: 'stale-if-error' };
@@ -39,8 +41,13 @@ export async function revalidate(
   // Only the pool that sent a response can revalidate it. A retry may take the request to another pool.
   const isFrom = (other: RuntimePool) => fallbackOf(stale.stored) === ctx.fallbackNameOf(other);
   ctx.preferredBackend = stale.stored.sliced?.backend;
-  const isConditional = stale.canRevalidate && isFrom(pool);
-  const fields = isConditional ? ctx.fields : fieldsToFill(ctx, cached, pool);
+  // A client that gets a private page at this URL has validators of its own.
+  const isPrivate =
+    cached.reason === 'stale' &&
+    withoutConditions(ctx.fields).length < ctx.fields.length &&
+    knownVerdict(ctx)?.outcome === 'uncacheable';
+  const isConditional = stale.canRevalidate && isFrom(pool) && !isPrivate;
+  const fields = isConditional ? ctx.fields : fieldsToFill(ctx, cached);
   const sentFields = isConditional ? fieldsToRevalidate(fields, stale.stored) : fields;
   const mayWait = actionOn(ctx, stale, { type: 'unreachable' }) !== 'serve-stale';
   const outcome = markUnconditional(ctx, await fetchOrigin(ctx, pool, sentFields, mayWait), fields);

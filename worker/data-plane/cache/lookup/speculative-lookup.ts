@@ -1,6 +1,7 @@
 // Speculative lookup: while a request waits for the isolate's configuration to be checked, routes it by the one that
 // may be outdated, only to send its cache lookup in parallel and save a round trip (speculative-result.ts holds
 // the result). No rule is applied here, and nothing is served.
+import { isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
 import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
 import { hasRules } from '../../../../core/config/routing/rule-order.ts';
 import type { Target } from '../../../../core/http/url/target.ts';
@@ -17,12 +18,12 @@ import {
   SpeculativeLookup,
   speculativeLookups,
 } from '../../request/speculative-result.ts';
-import { holdsLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { holdsLease } from '../coalescing/lease.ts';
 import { contestedVary, lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
 import { admissionOptionsOf } from '../shard/admission-options.ts';
 import { lookupOptionsOf, sendLookup } from '../shard/send-lookup.ts';
-import { sessionOf } from './shard-lookup.ts';
+import { sessionOf } from './shard-query.ts';
 import { bypassOf, keyedLookupOf } from './tiered-lookup.ts';
 
 /** Does nothing if there is nothing to gain. */
@@ -52,7 +53,9 @@ async function lookUpSpeculatively(
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
   // The data center makes one call for such a response, and confirms the configuration sooner than a shard.
   if (mayUseCopies && contestedVary(ctx, keyed.key)) return null;
-  if (edge.uncacheable.has(keyed.key) || !edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
+  // The request's own lookup tells the shard what this isolate knows.
+  if (isUnshared(edge.urls.peek(keyed.key)?.verdicts[0])) return null;
+  if (!edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   // A client that a rule may refuse must not hold up others, nor decide what is stored.
@@ -65,6 +68,7 @@ async function lookUpSpeculatively(
     fallback: isInstalledSnapshot ? ctx.currentFallbackPool() : null,
     fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
     isEarly: true,
+    patienceMs: edge.urls.patienceMs,
     wantLease,
     ...(wantLease && { ...admission, asker: edge.newRequestId() }),
     seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
@@ -77,7 +81,8 @@ async function lookUpSpeculatively(
     sentAt,
     options,
     signature: lookupSignature(snapshot.shardMap, { ...options, ...admission }),
-    releaseLease: () => releaseLeaseInBackground(ctx, { key: keyed.key, lease }),
+    releaseLease: () =>
+      lease && ctx.executionCtx.waitUntil(edge.shards.cache.release(snapshot.shardMap, keyed.key, lease)),
   };
 }
 

@@ -8,12 +8,12 @@ import { isForwardingHeader } from '../../../../core/http/forwarding/forward-fie
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
 import { within } from '../../../../runtime/waiting.ts';
-import { keyOfPosts } from '../../../isolate/uncacheable-keys.ts';
 import { hasBody, type RequestContext } from '../../request/request-context.ts';
 import type { CacheResult, KeyedLookup } from '../cache-result.ts';
 import { keepWarm } from '../copies/keep-warm.ts';
 import { heldBytesMax } from '../copies/large-copies.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
+import { POSTS_UNSTORED } from '../fill/fill.ts';
 import { reusePolicyOf } from '../shard/reuse-policy.ts';
 import { lookUp } from '../shard/send-lookup.ts';
 import { openChunks } from './open-chunks.ts';
@@ -117,7 +117,11 @@ async function acquirePostFillToken(
   ctx.state.cache = result.forward;
   const { key } = ctx.keyedUrl;
   const isGetOnSameRoute = ctx.routeFor('GET')?.id === route.id;
-  if (result.forward !== 'method' || !isGetOnSameRoute || edge.uncacheable.has(keyOfPosts(key)))
+  if (
+    result.forward !== 'method' ||
+    !isGetOnSameRoute ||
+    edge.urls.peek(key)?.isClaimed(POSTS_UNSTORED, edge.now())
+  )
     return result;
   const pending = lookUp(ctx, { level: 'any', fields: [], fallback: null, wantLease: true });
   const lookup = await within(pending, TOKEN_WAIT_MS);

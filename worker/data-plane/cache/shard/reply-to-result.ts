@@ -35,7 +35,6 @@ export function toCacheResult(lookup: Lookup | ShardFailure, key: string): Cache
     forward,
     reason,
     lease: isFirst ? null : lease,
-    flight: lookup.flight,
     ...(isCrawl && { crawlToken: lease }),
     ...(isWatched && { isWatched }),
     offered,

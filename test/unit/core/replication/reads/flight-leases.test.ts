@@ -1,13 +1,16 @@
 // The leases of one key's parallel flights.
+
 import { describe, expect, it } from 'vitest';
-import type { Lease } from '../../../../../core/replication/state/client-requests.ts';
+import { fetchIdOf } from '../../../../../core/leases/lease.ts';
+import { timingOf } from '../../../../../core/leases/overtaking.ts';
+import type { Lease, LeaseTerms } from '../../../../../core/replication/state/client-requests.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { fill, put, Solo } from '../../../../support/solo.ts';
 
 const KEY = httpEntryKey('http://o.test/');
 
-function leaseOf(group: Solo, flight: string): Lease {
-  const reply = group.request({ type: 'lease', key: KEY, flight });
+function leaseOf(group: Solo, flight: string, terms: LeaseTerms = {}): Lease {
+  const reply = group.request({ type: 'lease', key: KEY, terms: { flight, ...terms } });
   if (reply?.type !== 'lease') throw new Error(`No lease, but ${reply?.type}`);
   return reply.lease;
 }
@@ -37,7 +40,7 @@ describe('the flights of a key', () => {
   it.each([
     { type: 'url', key: KEY },
     { type: 'tag', tag: 't' },
-  ] as const)('all lose their leases to a purge by $type', (selector) => {
+  ] as const)('are not shown to an edge of an earlier release after a purge by $type', (selector) => {
     const group = new Solo();
     const before = [leaseOf(group, 'a'), leaseOf(group, 'b')];
     group.command({ type: 'purge', selector });
@@ -47,5 +50,72 @@ describe('the flights of a key', () => {
       ({ token }) => group.command(fill(KEY, 'x', token, { tags: ['t'] })).type,
     );
     expect(results).toEqual(['fill-refused', 'fill-refused', 'filled', 'filled']);
+  });
+});
+
+const PATIENT = { patienceMs: 1_000 };
+
+describe('a purge', () => {
+  it.each([
+    [{ type: 'all' }, 'granted'],
+    [{ type: 'prefix', prefix: 'http://o.test/' }, 'granted'],
+    [{ type: 'prefix', prefix: 'http://o.test/other/' }, 'taken'],
+    [{ type: 'tag', tag: 'last' }, 'granted'],
+    [{ type: 'tag', tag: 'other' }, 'taken'],
+  ] as const)('of %j leaves the next lease %s', (selector, type) => {
+    const group = new Solo();
+    group.command(fill(KEY, 'x', leaseOf(group, 'a').token, { tags: ['last'] }));
+    leaseOf(group, 'a');
+    group.command({ type: 'purge', selector });
+    expect(leaseOf(group, 'a', PATIENT).type).toBe(type);
+  });
+
+  it.each([
+    [undefined, { type: 'taken', mayBePurged: true }],
+    [['other'], { type: 'taken', mayBePurged: false }],
+    [['t'], { type: 'granted' }],
+  ])('by tag is compared with the tags %j of a fetch that a request wants to join', (tags, lease) => {
+    const group = new Solo();
+    const fetchId = fetchIdOf(leaseOf(group, 'a').token);
+    group.command({ type: 'purge', selector: { type: 'tag', tag: 't' } });
+    expect(leaseOf(group, 'a', { ...PATIENT, confirms: { fetchId, tags } })).toMatchObject(lease);
+  });
+});
+
+describe('an overdue fetch', () => {
+  it.each([
+    ['same', 'fill-refused'],
+    ['other', 'filled'],
+  ])('is overtaken once, and after that fill its own of the %s variant is %s', (variant, type) => {
+    const group = new Solo();
+    const first = leaseOf(group, 'a', PATIENT);
+    group.now += 999;
+    expect(leaseOf(group, 'a', PATIENT).type).toBe('taken');
+    group.now += 1;
+    const second = leaseOf(group, 'a', PATIENT);
+    expect([second.type, leaseOf(group, 'a', PATIENT).type]).toEqual(['granted', 'taken']);
+    group.command(fill(KEY, 'newer', second.token, { variant: 'same' }));
+    expect(leaseOf(group, 'a', PATIENT)).toMatchObject({ type: 'granted', timing: { ageMs: 0 } });
+    expect(group.command(fill(KEY, 'older', first.token, { variant })).type).toBe(type);
+  });
+
+  const pending = { beganAt: 0, kind: 0, isResponding: false };
+  it.each([
+    ['one is running', [pending], {}, 1_000],
+    ['two are running', [pending, { ...pending, beganAt: 1_000 }], {}, 4_000],
+    [
+      'those are for more personal clients',
+      [
+        { ...pending, kind: 2 },
+        { ...pending, kind: 2, beganAt: 1_000 },
+      ],
+      {},
+      1_000,
+    ],
+    ['the page is known to be slow', [pending], { expectedMs: 4_000 }, 5_000],
+    ['its body is arriving', [{ ...pending, isResponding: true }], {}, 10_000],
+    ['a reload cannot use it anyway', [pending], { expectedMs: 4_000, isReload: true }, 1_000],
+  ])('is counted from its start if %s', (_, fetches, terms, atMs) => {
+    expect(1_200 + timingOf(fetches, { ...PATIENT, ...terms }, 1_200).overtakeInMs).toBe(atMs);
   });
 });

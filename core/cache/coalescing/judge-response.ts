@@ -1,0 +1,53 @@
+// Decides what an origin's response shows about sharing the next one (verdicts.ts).
+
+import type { CachePolicy } from '../policy.ts';
+import { isRedirect } from '../stored-response.ts';
+import { decideStorable, type Exchange } from '../storing/storable.ts';
+import { type Cached, forbidsSharing } from '../storing/supersede.ts';
+import { varyNamesUnder } from '../variants.ts';
+import { varyNamesOf } from './flight-id.ts';
+import { clientKindOf, type Evidence, SIGNED_IN, type Verdict } from './verdicts.ts';
+
+/** These concern only one request: others go on waiting for each other's responses. */
+const REASONS_OF_THE_REQUEST = new Set([
+  'head',
+  'request-no-store',
+  'vary-undecodable',
+  'error-to-odd-request',
+]);
+
+export interface Judgement extends Evidence {
+  readonly outcome: Verdict['outcome'];
+}
+
+/** `refusal` is why the response is not shared, or null if it is. Returns null if that shows nothing. */
+export function judgeResponse(
+  exchange: Exchange,
+  refusal: string | null,
+  known: { readonly cached: Cached | null; readonly verdict: Verdict | undefined },
+  policy: CachePolicy,
+): Judgement | null {
+  const { status, fields } = exchange.response;
+  const { cached, verdict } = known;
+  const names = varyNamesUnder(fields, policy);
+  const vary = [...(names === '*' ? [] : names), ...varyNamesOf(cached ? [cached.stored] : [])];
+  if (refusal === null) return { outcome: 'shared', vary };
+  if (REASONS_OF_THE_REQUEST.has(refusal) || status === 416) return null;
+  if (status === 304 && !forbidsSharing(exchange, policy)) {
+    // A 304 does not show all that keeps a response from being stored, so it overrules nothing.
+    const full = decideStorable({ ...exchange, response: { status: 200, fields } }, policy);
+    const isFresh = full.type === 'storable' && full.stored.freshUntilAt > exchange.receivedAt;
+    return isFresh && verdict === undefined ? { outcome: 'shared', vary } : null;
+  }
+  if (status >= 500) return { outcome: 'failed', vary };
+  const isUnexpected =
+    cached?.isSibling === false &&
+    !isRedirect(exchange.response) &&
+    clientKindOf(exchange.request) !== SIGNED_IN;
+  const isRefused = status >= 400 && status !== 404 && status !== 410;
+  return {
+    outcome: status === 429 ? 'failed' : 'uncacheable',
+    vary,
+    mayConcernOneClient: isUnexpected || isRefused,
+  };
+}

@@ -1,0 +1,114 @@
+// Hit-for-miss: remembers whether the responses of a URL are shared, by variant and kind of client, so that nobody waits
+// for a fetch that cannot serve them. Isolates and the shard's primary keep such lists, and exchange entries with their
+// lookups. A verdict never decides who may get a response: a wrong one only costs a wait or a fetch.
+import { type SelectingFields, selectingFields } from '../../http/caching/vary.ts';
+import { type Fields, fieldValue } from '../../http/fields.ts';
+import { hashKey } from '../../sharding/key-hash.ts';
+import { cookieNamesOf } from '../request-cookies.ts';
+import { credentialsOf } from '../request-credentials.ts';
+import type { IdentifiedRequest } from '../request-identity.ts';
+
+/** The kinds of client, from the least to the most likely to get a personal response. */
+export const [ANONYMOUS, WITH_COOKIES, SIGNED_IN] = [0, 1, 2];
+
+const SESSION_COOKIE = /sess|sid$|auth|token|jwt|log(?:ged)?.?in|user|member|identity|aspnetcore\.cookies/i;
+/** Analytics scripts and forms give these to every visitor. */
+const HARMLESS_COOKIE = /^(?:_hj|_uet|__stripe|ajs_|sbjs_|ai_|intercom-)|[cx]srf|consent/i;
+
+export function clientKindOf({ fields, credentials = credentialsOf(fields) }: IdentifiedRequest): number {
+  const names = cookieNamesOf(fields);
+  const hasSession = names.some((name) => SESSION_COOKIE.test(name) && !HARMLESS_COOKIE.test(name));
+  if (hasSession || credentials.headers.length > 0) return SIGNED_IN;
+  return names.length > 0 ? WITH_COOKIES : ANONYMOUS;
+}
+
+/** What decides whether two requests for a URL can share a fetch. */
+export interface SharingRequest {
+  readonly form: 'full' | 'range' | 'head';
+  readonly kind: number;
+  readonly fields: Fields;
+  readonly keyParts: SelectingFields;
+  readonly fallback: string | null;
+  readonly isAlias: boolean;
+  /** Reloads keep to themselves, so that no request waits for them that a stored response could serve. */
+  readonly isReload?: boolean;
+}
+
+export interface Verdict {
+  readonly outcome: 'shared' | 'uncacheable' | 'failed';
+  readonly kind: number;
+  readonly vary: readonly string[];
+  readonly variant: number;
+  /** Set while only this client has had that outcome, so that one blocked bot sends no crowd to the origin. */
+  readonly client?: number | undefined;
+  readonly at: number;
+}
+
+const TTL_MS = { shared: 300_000, uncacheable: 300_000, failed: 10_000 };
+const VERDICTS_MAX = 16;
+/** The kind of client stands for these in Vary, or else every visitor would have to be learned. */
+const OF_THE_CLIENT = ['cookie', 'authorization', 'user-agent', 'referer', 'x-forwarded-for'];
+
+export function verdictOn(
+  request: SharingRequest,
+  outcome: Verdict['outcome'],
+  at: number,
+  { vary: names = [], mayConcernOneClient = false }: Evidence = {},
+): Verdict {
+  const { kind } = request;
+  const selects = (name: string) => name !== 'accept-encoding' && !OF_THE_CLIENT.includes(name);
+  const vary = kind === SIGNED_IN ? [] : [...new Set(names)].filter(selects).sort();
+  const client = mayConcernOneClient ? clientOf(request) : undefined;
+  return { outcome, kind, vary, variant: variantOf(request, vary), client, at };
+}
+
+export interface Evidence {
+  readonly vary?: readonly string[];
+  readonly mayConcernOneClient?: boolean;
+}
+
+/** Lists are ordered from the newest. A second client in a row with an unshared response speaks for all. */
+export function withVerdict(verdicts: readonly Verdict[], next: Verdict, nowMs: number): Verdict[] {
+  const live = verdicts.filter((verdict) => isLive(verdict, nowMs));
+  const last = live.find(({ kind, variant }) => kind === next.kind && variant === next.variant);
+  if (!isLive(next, nowMs) || (last !== undefined && last.at > next.at)) return live;
+  const isGeneral = isUnshared(last) && last.client !== next.client;
+  return [isGeneral ? { ...next, client: undefined } : next, ...live.filter((verdict) => verdict !== last)]
+    .sort((a, b) => b.at - a.at)
+    .slice(0, VERDICTS_MAX);
+}
+
+/** What one kind of client does not share, the more personal kinds do not either, and vice versa. */
+export function verdictFor(
+  verdicts: readonly Verdict[],
+  request: SharingRequest,
+  nowMs: number,
+): Verdict | undefined {
+  const own = verdicts.find(
+    (verdict) =>
+      isLive(verdict, nowMs) &&
+      (verdict.outcome === 'shared' ? request.kind <= verdict.kind : request.kind >= verdict.kind) &&
+      verdict.variant === variantOf(request, verdict.vary) &&
+      (verdict.client === undefined || verdict.client === clientOf(request)),
+  );
+  return (
+    own ?? (request.form === 'head' ? verdictFor(verdicts, { ...request, form: 'full' }, nowMs) : undefined)
+  );
+}
+
+export function isUnshared(
+  verdict: Verdict | undefined,
+): verdict is Verdict & { readonly outcome: 'uncacheable' | 'failed' } {
+  return verdict !== undefined && verdict.outcome !== 'shared';
+}
+
+/** `at` is by another isolate's clock, which may be ahead. */
+const isLive = ({ outcome, at }: Verdict, nowMs: number): boolean => Math.abs(nowMs - at) < TTL_MS[outcome];
+
+function variantOf({ form, keyParts, fallback, isAlias, fields }: SharingRequest, vary: readonly string[]) {
+  return hashKey(JSON.stringify([form, keyParts, fallback, isAlias, selectingFields(vary, fields)]));
+}
+
+function clientOf({ fields }: SharingRequest): number {
+  return hashKey(JSON.stringify(OF_THE_CLIENT.map((name) => fieldValue(fields, name))));
+}

@@ -1,0 +1,355 @@
+// Request coalescing as one request sees it: `step` decides what it does next, and wait-loop.ts performs that. Requests
+// poll plain data with their own timers, because another request's promise would hang if the runtime cancelled that one.
+//
+// A request may use a fetch of its isolate that began after it arrived, or of which the shard has since confirmed that
+// no purge overtook it. The response of another isolate's fetch is read from the shard like any stored one.
+
+import { fieldValue } from '../../http/fields.ts';
+import type { Lease, LeaseTerms } from '../../leases/lease.ts';
+import { fetchIdOf } from '../../leases/lease.ts';
+import { timingOf } from '../../leases/overtaking.ts';
+import type { Fit } from './fit.ts';
+import type { LocalFetch, Position, SharedResponse } from './local-fetch.ts';
+import type { Flight, UrlState, UrlStates } from './url-state.ts';
+import { isUnshared, type SharingRequest, SIGNED_IN, verdictFor } from './verdicts.ts';
+import type { WaitOutcome } from './wait-outcomes.ts';
+
+/** At any weaker level, a replica that has not heard of a purge could confirm a fetch. */
+export const CONFIRM_LEVEL = 'linearizable';
+/** A claim that says that one range's fetch has not led to the others' being cached. */
+export const RANGES_APART = 'ranges apart';
+/** A leader that has not polled for this long was cancelled, and a follower takes over. */
+const LEADER_TIMEOUT_MS = 300;
+/** One fetch may be lost to a purge or with its isolate. After a second, requests would reach the origin in turns. */
+const FETCHES_MAX = 2;
+/** The longest wait, in units of the patience. */
+const WAIT_MAX = 14;
+
+export interface WaitingRequest {
+  readonly urls: UrlStates;
+  readonly key: string;
+  readonly ticket: number;
+  readonly arrivedAt: number;
+  request: SharingRequest;
+  /** False if it only uses a response that can serve it at once. */
+  mayWait: boolean;
+  /** Without leases, it also uses a fetch that began after this time, as it would a copy. */
+  readonly acceptsAfter: number;
+  fit(response: SharedResponse, nowMs: number): Fit;
+}
+
+export interface Waiter extends WaitingRequest {
+  url: UrlState;
+  flight: Flight | null;
+  /** The shard grants it no lease, so it waits only for fetches of this isolate. */
+  isUnleased: boolean;
+  mayGetStale: boolean;
+  /** The local fetch that it expects to serve it, and how many have not. */
+  awaited: LocalFetch | null;
+  missedHere: number;
+  /** The same for the holders of its lease. */
+  holderId: string | null;
+  missedLeases: number;
+  /** The leases that it does not wait for. */
+  skips: string | undefined;
+  /** The last ticket when it sent its lookup, and the fetch that this is to confirm. */
+  askedFor: number;
+  confirming: LocalFetch | undefined;
+  /** Its own fetch, if it goes on waiting for the overdue one meanwhile. */
+  own: LocalFetch | null;
+  /** Why it goes to the origin, if it does. */
+  outcome: WaitOutcome;
+}
+
+export type WaitEvent =
+  | { readonly type: 'poll' }
+  /** A notice says that another isolate of the data center is waiting for this variant. */
+  | { readonly type: 'notice' }
+  /** The fetch that the leader has watched is over, or it cannot tell. */
+  | { readonly type: 'ended' }
+  | MissEvent;
+
+export interface MissEvent {
+  readonly type: 'miss';
+  /** Both are null if the shard is unreachable. */
+  readonly lease: Lease | null;
+  readonly position: Position | null;
+  /** The stored response of the request's variant. `due`: it is permitted, and the origin has just failed. */
+  readonly stale: 'none' | 'forbidden' | 'permitted' | 'due';
+}
+
+export type WaitAction =
+  | { readonly type: 'sleep' }
+  | { readonly type: 'look-up'; readonly terms: Pick<LeaseTerms, 'confirms' | 'skips'> }
+  /** Wait for the flight's holder, at the shard or in the data center, and keep polling meanwhile. */
+  | { readonly type: 'watch' }
+  | { readonly type: 'join'; readonly fetch: LocalFetch; readonly response: SharedResponse }
+  /** These two follow a miss. Others wait for `fetch`. With `refreshes`, the request overtakes in the background. */
+  | { readonly type: 'fetch'; readonly fetch?: LocalFetch }
+  | { readonly type: 'serve-stale'; readonly refreshes: boolean };
+
+const SLEEP = { type: 'sleep' } as const;
+
+/** With `mayFollow`, the request joins a running flight without a lookup. */
+export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: number): Waiter {
+  const url = waiting.urls.open(waiting.key, nowMs);
+  const waiter: Waiter = {
+    ...waiting,
+    url,
+    flight: null,
+    isUnleased: false,
+    mayGetStale: true,
+    awaited: null,
+    missedHere: 0,
+    holderId: null,
+    missedLeases: 0,
+    skips: undefined,
+    askedFor: waiting.ticket,
+    confirming: undefined,
+    own: null,
+    outcome: 'not-stored',
+  };
+  if (!mayFollow || !url.isBusy(nowMs)) return waiter;
+  const flight = url.flightOf(waiter.request);
+  const isFetching = url
+    .fetches(nowMs)
+    .some((fetch) => fetch.leaseId !== null && isAlike(waiter, fetch, nowMs));
+  if (flight.holder !== null && (isFetching || hasLeader(flight, nowMs))) enter(waiter);
+  return waiter;
+}
+
+export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitAction {
+  if (waiter.own !== null && (event.type === 'ended' || waiter.own.hasEnded || waiter.own.response !== null))
+    return { type: 'fetch' };
+  if (event.type === 'ended' && waiter.flight !== null) waiter.flight.holder = null;
+  if (event.type === 'notice') {
+    const overdueAt = nowMs + waiter.urls.patienceMs;
+    enter(waiter).holder ??= {
+      token: null,
+      overdueAt,
+      overtakeAt: Infinity,
+      staleAt: Infinity,
+      wasShared: false,
+    };
+  }
+  const action = (event.type === 'miss' ? onMiss(waiter, event, nowMs) : null) ?? poll(waiter, nowMs);
+  if (action.type === 'sleep' || action.type === 'watch') waiter.url.polledAt = nowMs;
+  const { flight } = waiter;
+  if (flight?.leader === waiter.ticket && action.type !== 'look-up' && action.type !== 'watch')
+    flight.leader = 0;
+  return action;
+}
+
+/** Call it if the request has found what its flight waits for, or that the shard is unreachable. */
+export function endFlight({ flight }: Waiter): void {
+  if (flight !== null) flight.isOver = true;
+}
+
+function poll(waiter: Waiter, nowMs: number): WaitAction {
+  const { fetches, ready } = candidatesOf(waiter, nowMs);
+  const fetch = ready.find((one) => mayUse(waiter, one));
+  if (fetch?.response) return { type: 'join', fetch, response: fetch.response };
+  if (waiter.own !== null) return { type: 'watch' };
+  if (waiter.awaited?.isAlive(nowMs) === false) waiter.missedHere++;
+  waiter.awaited = fetches.findLast((one) => mayUse(waiter, one)) ?? null;
+  const { flight, awaited } = waiter;
+  const isOnTime = (one: LocalFetch) => one.response !== null || nowMs < one.beganAt + waiter.urls.patienceMs;
+  const isConfirmable = (one: LocalFetch) =>
+    one.leaseId !== null &&
+    !mayUse(waiter, one) &&
+    isOnTime(one) &&
+    (one.response !== null || !one.mayBePurged);
+  const unconfirmed = ready.find(isConfirmable);
+  if (flight === null || givesUp(waiter, nowMs)) return lookUp(waiter, unconfirmed);
+  if (waiter.isUnleased) return isWorthWaitingHere(waiter, nowMs) ? SLEEP : lookUp(waiter, unconfirmed);
+  const { holder } = flight;
+  if (waiter.mayGetStale && nowMs >= (holder?.staleAt ?? Infinity)) return lookUp(waiter, unconfirmed);
+  if (awaited !== null && isOnTime(awaited)) return SLEEP;
+  if (flight.isOver) return lookUp(waiter, unconfirmed);
+  if (flight.leader !== waiter.ticket && hasLeader(flight, nowMs)) return SLEEP;
+  flight.leader = waiter.ticket;
+  flight.leaderSeenAt = nowMs;
+  const toConfirm = unconfirmed ?? fetches.findLast(isConfirmable);
+  const isSkipped = waiter.skips === 'all' || (holder?.token && waiter.skips === fetchIdOf(holder.token));
+  if (toConfirm || holder === null || nowMs >= holder.overtakeAt || isSkipped)
+    return lookUp(waiter, toConfirm);
+  return { type: 'watch' };
+}
+
+function lookUp(waiter: Waiter, fetch: LocalFetch | undefined): WaitAction {
+  const { skips, urls } = waiter;
+  waiter.confirming = fetch;
+  waiter.askedFor = urls.lastTicket;
+  const confirms = fetch?.leaseId ? { fetchId: fetch.leaseId, tags: fetch.response?.tags } : undefined;
+  return { type: 'look-up', terms: { confirms, skips } };
+}
+
+/** Returns null if the request waits. */
+function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: number): WaitAction | null {
+  const { urls, key, request, skips } = waiter;
+  const hasWaited = waiter.flight !== null;
+  waiter.url = urls.open(key, nowMs);
+  // The others need not find out one after the other that the shard is unreachable.
+  if (lease === null && !waiter.isUnleased) endFlight(waiter);
+  waiter.isUnleased = lease === null;
+  waiter.mayGetStale = stale === 'permitted';
+  const isConfirmed = recordConfirmation(waiter, lease, position);
+  if (lease?.type !== 'granted' && candidatesOf(waiter, nowMs).ready.some((one) => mayUse(waiter, one)))
+    return null;
+  // A request that gets the lease without having waited tries the origin, so a recovery is noticed at once.
+  if (stale === 'due' && (hasWaited || lease?.type === 'taken')) {
+    endFlight(waiter);
+    return { type: 'serve-stale', refreshes: false };
+  }
+  if (isFutile(waiter, nowMs)) return { type: 'fetch' };
+  const flight = enter(waiter);
+  if (lease === null) {
+    if (isWorthWaitingHere(waiter, nowMs)) return null;
+    return { type: 'fetch', fetch: urls.beginFetch(key, request, null, nowMs) };
+  }
+  // A shard of an earlier release has no timing, and lets nobody overtake.
+  const { token, timing = timingOf([], urls, nowMs) } = lease;
+  const { ageMs, overdueInMs, overtakeInMs } = timing;
+  // Nobody waits for a page that is known to be slow if its stale response may be served.
+  const staleInMs = ageMs + overdueInMs > urls.patienceMs ? 0 : overdueInMs;
+  const staleAt = waiter.mayGetStale ? nowMs + staleInMs : Infinity;
+  const [overdueAt, overtakeAt] = [nowMs + overdueInMs, nowMs + overtakeInMs];
+  flight.holder = {
+    token: lease.overtakes ?? token,
+    overdueAt,
+    overtakeAt,
+    staleAt,
+    wasShared: stale !== 'none',
+  };
+  const leaseId = fetchIdOf(token);
+  if (lease.type === 'granted') {
+    if (overdueInMs <= 0) waiter.outcome = 'timed-out';
+    if (overdueInMs <= 0 && waiter.mayGetStale) return { type: 'serve-stale', refreshes: true };
+    const fetch = urls.beginFetch(key, request, leaseId, nowMs);
+    fetch.position = position;
+    if (lease.overtakes !== undefined) waiter.own = fetch;
+    // A revalidation begins with the read of the stale body.
+    if (stale !== 'none') fetch.servesUpTo = waiter.askedFor;
+    return { type: 'fetch', fetch };
+  }
+  if (nowMs >= staleAt) return { type: 'serve-stale', refreshes: false };
+  if (givesUp(waiter, nowMs) || (!lease.timing && (skips === 'all' || skips === leaseId)))
+    return { type: 'fetch' };
+  if (isConfirmed) return null;
+  if ((waiter.holderId ?? leaseId) !== leaseId && ++waiter.missedLeases >= FETCHES_MAX) waiter.skips = 'all';
+  waiter.holderId = leaseId;
+  return null;
+}
+
+function recordConfirmation(
+  { confirming: fetch, askedFor }: Waiter,
+  lease: Lease | null,
+  position: Position | null,
+): boolean {
+  if (fetch === undefined || lease === null) return false;
+  if (lease.type !== 'taken' || fetchIdOf(lease.token) !== fetch.leaseId) fetch.leaseId = null;
+  else if (lease.mayBePurged) fetch.mayBePurged = true;
+  else Object.assign(fetch, { servesUpTo: Math.max(fetch.servesUpTo, askedFor), position });
+  return fetch.leaseId !== null;
+}
+
+/** The local fetches that may serve the request, purges aside, and those of them that can do so at once. */
+function candidatesOf(waiter: Waiter, nowMs: number): { fetches: LocalFetch[]; ready: LocalFetch[] } {
+  const ready: LocalFetch[] = [];
+  const fetches = waiter.url.fetches(nowMs).filter((fetch) => {
+    if (fetch.response === null) return isAlike(waiter, fetch, nowMs);
+    const fit = waiter.fit(fetch.response, nowMs);
+    if (fit === 'now') ready.push(fetch);
+    else if (fetch === waiter.awaited) waiter.outcome = 'mismatch';
+    if (fit === 'never' && fetch === waiter.awaited) waiter.mayWait = false;
+    if (fit === 'too-old' && waiter.skips !== 'all') waiter.skips = fetch.leaseId ?? waiter.skips;
+    return (fit === 'now' || fit === 'later') && !fetch.hasEnded;
+  });
+  return { fetches, ready };
+}
+
+function isAlike(
+  { url, request, isUnleased }: Waiter,
+  { request: other }: LocalFetch,
+  nowMs: number,
+): boolean {
+  if (other.form !== request.form)
+    return (
+      isUnleased &&
+      other.form === 'full' &&
+      url.flightIdOf(other) === url.flightIdOf({ ...request, form: 'full' })
+    );
+  const isApart = request.form === 'range' && url.isClaimed(RANGES_APART, nowMs);
+  if (isApart && fieldValue(request.fields, 'range') !== fieldValue(other.fields, 'range')) return false;
+  return url.flightIdOf(other) === url.flightIdOf(request);
+}
+
+function mayUse({ ticket, isUnleased, acceptsAfter }: Waiter, { servesUpTo, beganAt }: LocalFetch): boolean {
+  return ticket <= servesUpTo || (isUnleased && beganAt > acceptsAfter);
+}
+
+/** Applies the primary's rule for leases to the fetches of this isolate. */
+function isWorthWaitingHere(waiter: Waiter, nowMs: number): boolean {
+  const { fetches } = candidatesOf(waiter, nowMs);
+  if (fetches.length === 0) return false;
+  const running = fetches.map(({ beganAt, request, response }) => ({
+    beganAt,
+    kind: request.kind,
+    isResponding: response !== null,
+  }));
+  const isReload = !fetches.some((fetch) => mayUse(waiter, fetch));
+  const timing = timingOf(
+    running,
+    { patienceMs: waiter.urls.patienceMs, kind: waiter.request.kind, isReload },
+    nowMs,
+  );
+  const leftMs = mayBePersonal(waiter, nowMs) ? timing.overdueInMs : timing.overtakeInMs;
+  if (leftMs <= 0) waiter.outcome = 'timed-out';
+  return leftMs > 0;
+}
+
+/** True if the request neither waits for another's fetch, nor lets others wait for its own. */
+function isFutile(waiter: Waiter, nowMs: number): boolean {
+  const verdict = verdictFor(waiter.url.verdicts, waiter.request, nowMs);
+  if (isUnshared(verdict)) waiter.outcome = verdict.outcome;
+  else if (nowMs - waiter.arrivedAt >= WAIT_MAX * waiter.urls.patienceMs) waiter.outcome = 'timed-out';
+  else return !waiter.mayWait || waiter.missedHere >= FETCHES_MAX;
+  return true;
+}
+
+function givesUp(waiter: Waiter, nowMs: number): boolean {
+  if (isFutile(waiter, nowMs)) return true;
+  const holder = waiter.isUnleased ? null : waiter.flight?.holder;
+  if (!holder || nowMs < holder.overdueAt || holder.wasShared || !mayBePersonal(waiter, nowMs)) return false;
+  waiter.outcome = 'timed-out';
+  return true;
+}
+
+/** Others wait on while one more of them fetches, but a second stranger's page is no likelier to serve this request. */
+function mayBePersonal({ url, request }: Waiter, nowMs: number): boolean {
+  return request.kind === SIGNED_IN && verdictFor(url.verdicts, request, nowMs) === undefined;
+}
+
+function enter(waiter: Waiter): Flight {
+  const flight = waiter.url.flightOf(waiter.request);
+  if (flight !== waiter.flight) {
+    // The others would otherwise learn of their new flights one after the other, each as the leader.
+    endFlight(waiter);
+    flight.arrivals++;
+  }
+  waiter.flight = flight;
+  return flight;
+}
+
+const hasLeader = ({ leader, leaderSeenAt }: Flight, nowMs: number): boolean =>
+  leader !== 0 && nowMs - leaderSeenAt < LEADER_TIMEOUT_MS;
+
+export const PAUSE_MS = 50;
+/** Limits how often all requests of a flight poll together, except that each one polls at least once a second. */
+const POLLS_PER_MS = 15;
+
+/** The time until the next poll. It grows with the wait, and if very many requests wait. */
+export function pauseMs({ flight, ticket, arrivedAt }: Waiter, nowMs: number): number {
+  const crowdMs = flight === null || flight.leader === ticket ? 0 : flight.arrivals / POLLS_PER_MS;
+  return Math.ceil(Math.max(Math.min(PAUSE_MS, 4 + (nowMs - arrivedAt) / 4), Math.min(1_000, crowdMs)));
+}

@@ -1,0 +1,42 @@
+// The lease (cache lock) as both sides know it: a shard's primary grants it (core/replication/reads/leases.ts), and
+// requests wait for its holder (core/cache/coalescing).
+import type { FetchTiming, Patience } from './overtaking.ts';
+
+/**
+ * The log position at which an origin fetch began. A miss gets it with a lease, and the fill returns it. `t` is the
+ * group's logged time.
+ */
+export interface FillToken {
+  readonly view: number;
+  readonly op: number;
+  readonly groupId: string;
+  readonly t: number;
+}
+
+/** Names the fetch that runs under the lease of this token. */
+export function fetchIdOf({ groupId, view, op, t }: FillToken): string {
+  return `${groupId}.${view}.${op}.${t}`;
+}
+
+export interface LeaseTerms extends Omit<Patience, 'patienceMs'> {
+  readonly flight?: string | undefined;
+  /** Without it, the caller overtakes no fetch. */
+  readonly patienceMs?: number | undefined;
+  /** The caller does not wait for the fetch with this id and older ones, or for `all`. */
+  readonly skips?: string | undefined;
+  /** A fetch that the caller wants to join, with the tags of its response if that has arrived. */
+  readonly confirms?: { readonly fetchId: string; readonly tags: readonly string[] | undefined } | undefined;
+}
+
+export interface Lease {
+  /** `taken`: another request is fetching this key, with that token. */
+  readonly type: 'granted' | 'taken';
+  readonly token: FillToken;
+  /** The pool that failed a fetch of this key shortly before the lease was granted. */
+  readonly failedPool?: string;
+  /** There has been a purge that may concern the fetch. */
+  readonly mayBePurged?: boolean | undefined;
+  readonly timing?: FetchTiming | undefined;
+  /** With `granted`: the overdue fetch, which may still respond first. */
+  readonly overtakes?: FillToken | undefined;
+}

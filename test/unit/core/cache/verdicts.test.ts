@@ -1,0 +1,111 @@
+// What is remembered about sharing a URL's responses, and for whom.
+
+import { describe, expect, it } from 'vitest';
+import { VerdictTable } from '../../../../core/cache/coalescing/verdict-table.ts';
+import {
+  ANONYMOUS,
+  clientKindOf,
+  SIGNED_IN,
+  type Verdict,
+  verdictFor,
+  verdictOn,
+  WITH_COOKIES,
+  withVerdict,
+} from '../../../../core/cache/coalescing/verdicts.ts';
+
+function client(headers: Record<string, string> = {}) {
+  const fields = Object.entries(headers);
+  return {
+    form: 'full',
+    kind: clientKindOf({ fields }),
+    fields,
+    keyParts: [],
+    fallback: null,
+    isAlias: false,
+  } as const;
+}
+const [anonymous, tracked, member] = [client(), client({ cookie: '_ga=1' }), client({ cookie: 'session=1' })];
+const listOf = (...verdicts: Verdict[]) =>
+  verdicts.reduce<Verdict[]>((list, next) => withVerdict(list, next, 0), []);
+const outcomes = (list: Verdict[], clients = [anonymous, tracked, member], nowMs = 0) =>
+  clients.map((one) => verdictFor(list, one, nowMs)?.outcome ?? 'unknown');
+
+it.each([
+  [{}, ANONYMOUS],
+  [{ cookie: '_ga=session; _hjSession_1=1; csrftoken=1; XSRF-TOKEN=1; _uetsid=1; theme=dark' }, WITH_COOKIES],
+  ...['sessionid', 'PHPSESSID', 'connect.sid', '_shop_session', 'wordpress_logged_in_1'].map(
+    (name) => [{ cookie: `_ga=1; ${name}=1` }, SIGNED_IN] as const,
+  ),
+  [{ authorization: 'Bearer 1' }, SIGNED_IN],
+] as const)('a client with %j is of kind %i', (headers, kind) => {
+  expect(client(headers).kind).toBe(kind);
+});
+
+describe('a verdict', () => {
+  it('against sharing applies to more personal clients, and one for it to less personal ones', () => {
+    expect(outcomes(listOf(verdictOn(tracked, 'uncacheable', 0)))).toEqual([
+      'unknown',
+      'uncacheable',
+      'uncacheable',
+    ]);
+    expect(outcomes(listOf(verdictOn(tracked, 'shared', 0)))).toEqual(['shared', 'shared', 'unknown']);
+  });
+
+  it('applies to its variant, whatever the cookies', () => {
+    const [de, otherDe, en] = ['de', 'de', 'en'].map((language, i) =>
+      client({ 'accept-language': language, cookie: `_ga=${i}` }),
+    ) as [typeof member, typeof member, typeof member];
+    const list = listOf(verdictOn(de, 'uncacheable', 0, { vary: ['accept-language', 'cookie'] }));
+    expect(outcomes(list, [otherDe, en])).toEqual(['uncacheable', 'unknown']);
+  });
+
+  it('about a refusal applies to others only once a second client is refused', () => {
+    const [bot, other] = [client({ 'user-agent': 'bot' }), client({ 'user-agent': 'other' })];
+    const refusals = (...clients: (typeof bot)[]) =>
+      listOf(...clients.map((one) => verdictOn(one, 'uncacheable', 0, { mayConcernOneClient: true })));
+    expect(outcomes(refusals(bot, bot), [bot, anonymous])).toEqual(['uncacheable', 'unknown']);
+    expect(outcomes(refusals(bot, other), [bot, anonymous])).toEqual(['uncacheable', 'uncacheable']);
+  });
+
+  it('gives way to a newer one, in whichever order they arrive', () => {
+    const [older, newer] = [verdictOn(anonymous, 'uncacheable', 1), verdictOn(anonymous, 'shared', 2)];
+    expect([listOf(older, newer), listOf(newer, older)]).toEqual([[newer], [newer]]);
+  });
+
+  it.each([
+    ['uncacheable', 300_000],
+    ['failed', 10_000],
+  ] as const)('%s lasts %i ms', (outcome, ms) => {
+    const list = listOf(verdictOn(anonymous, outcome, 0));
+    expect([ms - 1, ms].flatMap((nowMs) => outcomes(list, [anonymous], nowMs))).toEqual([outcome, 'unknown']);
+  });
+});
+
+describe("a primary's verdicts", () => {
+  const START = 1e9;
+  /** The object loses its memory after each call. */
+  function sleepyTable() {
+    const rows: string[] = [];
+    const awake = () => new VerdictTable({ read: () => rows.at(-1) ?? null, write: (row) => rows.push(row) });
+    const remember = (key: string, outcome: Verdict['outcome'], ms: number) =>
+      awake().remember(key, verdictOn(member, outcome, START + ms), START + ms);
+    return { rows, awake, remember };
+  }
+
+  it('survive its hibernation, until the page is shared', () => {
+    const { awake, remember } = sleepyTable();
+    remember('k', 'uncacheable', 0);
+    expect(awake().of('k', START)).toMatchObject([{ outcome: 'uncacheable' }]);
+    remember('k', 'shared', 1);
+    expect(awake().of('k', START)).toEqual([]);
+  });
+
+  it.each([
+    ['one URL', () => 'k', 10],
+    ['ever new URLs', String, 39],
+  ])('of %s in ten minutes take few rows', (_, keyOf, count) => {
+    const { rows, remember } = sleepyTable();
+    for (let ms = 0; ms < 600_000; ms += 1_000) remember(keyOf(ms), 'uncacheable', ms);
+    expect(rows).toHaveLength(count);
+  });
+});

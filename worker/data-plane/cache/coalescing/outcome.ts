@@ -1,0 +1,67 @@
+// Publishes how a request's fetch has turned out: its response to the requests that wait in this isolate, and a verdict
+// on whether such responses are shared. The release of the lease carries that to the other isolates.
+import type { LocalFetch, SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
+import {
+  clientKindOf,
+  type Evidence,
+  type SharingRequest,
+  type Verdict,
+  verdictFor,
+  verdictOn,
+} from '../../../../core/cache/coalescing/verdicts.ts';
+import { PAUSE_MS } from '../../../../core/cache/coalescing/wait.ts';
+import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+
+export function sharingRequestOf(ctx: RequestContext, isReload = false): SharingRequest {
+  const { method, fields, keyedUrl } = ctx;
+  return {
+    form: method === 'HEAD' ? 'head' : isPartialRequest(ctx) ? 'range' : 'full',
+    kind: clientKindOf(ctx),
+    fields,
+    keyParts: ctx.keyPartsBy(fields),
+    fallback: ctx.currentFallbackPool(),
+    isAlias: keyedUrl.isAlias,
+    isReload,
+  };
+}
+
+export function knownVerdict(ctx: RequestContext): Verdict | undefined {
+  const verdicts = ctx.edge.urls.peek(ctx.keyedUrl.key)?.verdicts;
+  return verdicts?.length ? verdictFor(verdicts, sharingRequestOf(ctx), ctx.edge.now()) : undefined;
+}
+
+/** Returns true if this changes whether such requests wait for each other. */
+export function recordVerdict(
+  ctx: RequestContext,
+  outcome: Verdict['outcome'],
+  evidence?: Evidence,
+): boolean {
+  const nowMs = ctx.edge.now();
+  const url = ctx.edge.urls.open(ctx.keyedUrl.key, nowMs);
+  const request = sharingRequestOf(ctx);
+  const before = verdictFor(url.verdicts, request, nowMs)?.outcome ?? 'shared';
+  url.remember(verdictOn(request, outcome, nowMs, evidence), nowMs);
+  return before !== outcome;
+}
+
+export function shareResponse(
+  { edge, keyedUrl }: RequestContext,
+  fetch: LocalFetch | undefined,
+  response: SharedResponse,
+): void {
+  if (fetch?.hasEnded === false) edge.urls.open(keyedUrl.key, edge.now()).share(fetch, response, edge.now());
+}
+
+/** Resolves when the waiting requests have had the time to take the response. Keep its body until then. */
+export async function endFetch(
+  { edge, keyedUrl }: RequestContext,
+  fetch: LocalFetch | undefined,
+): Promise<void> {
+  if (fetch === undefined) return;
+  Object.assign(fetch, { hasEnded: true, leaseId: null, seenAt: edge.now() });
+  if (fetch.response !== null && edge.urls.peek(keyedUrl.key)?.hasWaiters(edge.now()))
+    await sleep(2 * PAUSE_MS);
+  fetch.response = null;
+}

@@ -1,0 +1,200 @@
+// The one loop in which a request waits for another's fetch. It performs what `step` decides
+// (core/cache/coalescing/wait.ts), until the request has a response or goes to the origin itself.
+
+import { fitOf } from '../../../../core/cache/coalescing/fit.ts';
+import type { LocalFetch, SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
+import {
+  endFlight,
+  type MissEvent,
+  newWaiter,
+  pauseMs,
+  step,
+  type WaitEvent,
+  type Waiter,
+} from '../../../../core/cache/coalescing/wait.ts';
+import type { WaitOutcome } from '../../../../core/cache/coalescing/wait-outcomes.ts';
+import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
+import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
+import type { Lookup } from '../../../shards/cache-client.ts';
+import { SharedBodyReader } from '../../bodies/send-shared.ts';
+import type { RequestContext } from '../../request/request-context.ts';
+import { type CacheForward, type CacheHit, type CacheResult, discardBodies } from '../cache-result.ts';
+import { holdsLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { sharingRequestOf } from '../coalescing/outcome.ts';
+import { lookUpInMemory } from '../copies/memory-lookup.ts';
+import { BYPASS, HEAD_PART, reuseMsOf } from '../fill/unleased-fetch.ts';
+import { RemoteFetch } from './remote-fetch.ts';
+import { advanceBookmark, type ShardMiss, type ShardQuery } from './shard-query.ts';
+
+type News = Exclude<WaitEvent, MissEvent> | ShardMiss | CacheResult;
+
+export async function waitForFetch(
+  query: ShardQuery,
+  known: Waiter | null,
+  first: News,
+  remote = new RemoteFetch(query),
+): Promise<CacheResult> {
+  const { ctx } = query;
+  const { edge } = ctx;
+  const waiter = known ?? waiterOf(query, false);
+  let hasWaited = waiter.flight !== null;
+  const conclude = (result: CacheResult, outcome: WaitOutcome): CacheResult => {
+    remote.stop();
+    if (!hasWaited) return result;
+    ctx.state.wait = { ms: edge.now() - waiter.arrivedAt, outcome };
+    return result.type === 'hit' ? { ...result, collapsed: true } : result;
+  };
+  for (let news = first; ; ) {
+    if (news.type === 'poll' ? hasWaited : query.isBypassed) news = findCopy(query) ?? news;
+    if (news.type !== 'miss' && news.type !== 'poll' && news.type !== 'notice' && news.type !== 'ended') {
+      endFlight(waiter);
+      return conclude(news, news.type === 'hit' ? 'shared' : 'not-stored');
+    }
+    const found = news.type === 'miss' ? news.found : null;
+    const action = step(waiter, news.type === 'miss' ? learnFromMiss(query, waiter, news) : news, edge.now());
+    if (action.type === 'serve-stale')
+      return conclude(staleOf(ctx, found?.result, action.refreshes), 'stale');
+    if (action.type === 'fetch') {
+      if (news.type === 'miss') return conclude(missOf(query, waiter, news, action.fetch), waiter.outcome);
+      // The request's own fetch has won the race.
+      remote.stop();
+      return BYPASS;
+    }
+    hasWaited ||= action.type !== 'look-up';
+    if (found !== null) discardBodies(found.result);
+    switch (action.type) {
+      case 'join':
+        if (action.fetch.position !== null) advanceBookmark(ctx, action.fetch.position);
+        return conclude(hitOf(ctx, action.response), 'shared');
+      case 'look-up':
+        news = await query.send(action.terms);
+        break;
+      case 'watch':
+        news = (await remote.watch(waiter, pauseMs(waiter, edge.now()))) ?? { type: 'poll' };
+        break;
+      case 'sleep':
+        await sleep(pauseMs(waiter, edge.now()));
+        news = { type: 'poll' };
+    }
+  }
+}
+
+/** Other requests must query the shard first to learn whether there is a fetch that can serve them. */
+export function mayFollow(ctx: RequestContext): boolean {
+  const hasDirectives = ctx.fields.some(([name]) => name === 'cache-control' || name === 'pragma');
+  return ctx.method === 'GET' && !isPartialRequest(ctx) && !hasDirectives;
+}
+
+export function waiterOf({ ctx, keyed, ticket }: ShardQuery, follows: boolean): Waiter {
+  const { edge, snapshot, route, method, fields, startedAt } = ctx;
+  const { key, isAlias } = keyed;
+  const arrivedAt = edge.now();
+  const acceptsAfter = allowsCopies(route.cache.consistency)
+    ? Math.max(arrivedAt - reuseMsOf(ctx), edge.memory(snapshot.config.l1.bytesMax).invalidatedAt)
+    : Infinity;
+  const fit = (response: SharedResponse, nowMs: number) => {
+    const isOfHead = method === 'HEAD' && response.stored.keyParts.includes(HEAD_PART);
+    const keyParts = isOfHead ? [...keyed.keyParts, HEAD_PART] : keyed.keyParts;
+    const fallback = ctx.currentFallbackPool();
+    return fitOf(
+      response,
+      { method, fields, keyParts, isAlias, fallback, validatedAfter: startedAt },
+      route.cache,
+      nowMs,
+    );
+  };
+  const request = sharingRequestOf(ctx);
+  return newWaiter(
+    { urls: edge.urls, key, ticket, arrivedAt, request, mayWait: true, acceptsAfter, fit },
+    follows,
+    arrivedAt,
+  );
+}
+
+function findCopy({ ctx, keyed }: ShardQuery): CacheHit | null {
+  if (!allowsCopies(ctx.route.cache.consistency)) return null;
+  const copy = lookUpInMemory(ctx, keyed, ctx.edge.now());
+  if (copy !== null || ctx.method !== 'HEAD') return copy;
+  return lookUpInMemory(ctx, { ...keyed, keyParts: [...keyed.keyParts, HEAD_PART] }, ctx.edge.now());
+}
+
+/** Adds what the shard's reply shows to the URL's record, and returns the rest as an event. */
+function learnFromMiss(query: ShardQuery, waiter: Waiter, { found }: ShardMiss): MissEvent {
+  if (found === null) return { type: 'miss', lease: null, position: null, stale: 'none' };
+  const { ctx } = query;
+  const { result, lookup } = found;
+  const { groupId, bookmark, mayBePurged, timing, overtakes, verdict } = lookup;
+  const nowMs = ctx.edge.now();
+  const url = ctx.edge.urls.open(result.key, nowMs);
+  const sample = result.stale?.stored ?? result.sibling;
+  if (!url.isBusy(nowMs)) url.forgetVary();
+  if (sample) url.learnFrom(sample);
+  if (verdict) url.remember(verdict, nowMs);
+  // Whatever the clocks say, the response that the request has just refused is too old.
+  query.validatedAfter ??= Math.max(ctx.startedAt, result.stale?.stored.requestedAt ?? 0);
+  waiter.request = sharingRequestOf(ctx, result.forward === 'request');
+  waiter.mayWait &&= !lookup.isFirst && isWorthWaitingFor(ctx, result);
+  const token = lookup.lease ?? lookup.takenBy;
+  const lease = token
+    ? ({ type: lookup.lease ? 'granted' : 'taken', token, mayBePurged, timing, overtakes } as const)
+    : null;
+  return { type: 'miss', lease, position: { groupId, bookmark }, stale: staleUseOf(ctx, result, lookup) };
+}
+
+const OWN_REASONS = new Set(['no-cache', 'personal', 'request-min-fresh']);
+const PLAIN_REASONS = new Set(['uri-miss', 'vary-miss', 'stale']);
+
+/** False if another request's fetch would not spare this one its own. */
+function isWorthWaitingFor(ctx: RequestContext, { reason, stale }: CacheForward): boolean {
+  if (ctx.method === 'HEAD') return stale === null && PLAIN_REASONS.has(reason);
+  if (stale !== null && stale.stored.freshUntilAt <= stale.stored.receivedAt) return false;
+  return isPartialRequest(ctx) ? holdsLease(ctx) && PLAIN_REASONS.has(reason) : !OWN_REASONS.has(reason);
+}
+
+function staleUseOf(
+  ctx: RequestContext,
+  { stale, part }: CacheForward,
+  { failedPool }: Lookup,
+): MissEvent['stale'] {
+  if (stale === null) return part === null ? 'none' : 'forbidden';
+  const { edge, route } = ctx;
+  const action = decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache);
+  if (action !== 'serve-stale') return 'forbidden';
+  return failedPool === (ctx.currentFallbackPool() ?? ctx.splitPool ?? route.pool) ? 'due' : 'permitted';
+}
+
+function missOf(query: ShardQuery, waiter: Waiter, { found }: ShardMiss, fetch?: LocalFetch): CacheResult {
+  if (found === null) return { ...BYPASS, fetch };
+  if (found.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way' };
+  return {
+    ...found.result,
+    fetch,
+    ...(waiter.own && { waitOn: () => waitForFetch(query, waiter, { type: 'poll' }) }),
+  };
+}
+
+function staleOf(ctx: RequestContext, miss: CacheForward | undefined, refreshes: boolean): CacheResult {
+  if (!miss?.stale) throw new Error('Cannot serve a stale response that the shard has not sent');
+  const { key, lease, hasFreshVariant, stale } = miss;
+  if (refreshes && lease !== null)
+    return { ...stale, ...hitFields(ctx, stale.stored), refresh: { key, lease, hasFreshVariant } };
+  releaseLeaseInBackground(ctx, miss);
+  return { ...miss, lease: null, skipsOrigin: true };
+}
+
+function hitOf(ctx: RequestContext, { stored, body }: SharedResponse): CacheHit {
+  if (body instanceof Uint8Array) return { ...hitFields(ctx, stored), body, bodyBytes: body.byteLength };
+  return {
+    ...hitFields(ctx, stored),
+    body: new SharedBodyReader(body, ctx.edge.now),
+    bodyBytes: body.lengthBytes ?? 0,
+  };
+}
+
+function hitFields({ edge }: RequestContext, stored: StoredResponse) {
+  const ttlSeconds = Math.floor((stored.freshUntilAt - edge.now()) / 1_000);
+  return { type: 'hit', stored, span: null, ttlSeconds, refresh: null } as const;
+}
