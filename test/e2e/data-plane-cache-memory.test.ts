@@ -73,11 +73,11 @@ function serveAgain(served: { fetches: number; open: number }, listener: Request
 /** The origin sends one byte, and the rest once `gate` resolves. */
 function file(
   bytes: number,
-  { gate = Promise.resolve(), isChunked = false, folder = '', headers = {} } = {},
+  { gate = Promise.resolve(), isChunked = false, folder = '', headers = {}, status = 200 } = {},
 ) {
   return serve((_, response) => {
     response
-      .writeHead(200, { ...FRESH, ...headers, ...(isChunked ? {} : { 'content-length': bytes }) })
+      .writeHead(status, { ...FRESH, ...headers, ...(isChunked ? {} : { 'content-length': bytes }) })
       .write(pattern.subarray(0, 1));
     void gate.then(() => response.end(pattern.subarray(1, bytes)));
   }, folder);
@@ -355,11 +355,16 @@ describe('a paused client', () => {
   });
 
   /** Returns a paused client of a purged response, once its reader has looked for the rest at the changed origin. */
-  async function pauseOnChanged(bytes: number): Promise<IncomingMessage | null> {
+  async function pauseOnPurged(
+    bytes: number,
+    again: RequestListener,
+    request = {},
+    head = {},
+  ): Promise<IncomingMessage | null> {
     const { gate, release } = closedGate();
-    const purged = file(bytes, { gate });
-    const paused = await open(purged.path);
-    paths.set(purged.path, serveAgain(purged, changed));
+    const purged = file(bytes, { gate, ...head });
+    const paused = await open(purged.path, request);
+    paths.set(purged.path, serveAgain(purged, again));
     // Before the body arrives, since a reader may move to the shard as soon as the response is stored.
     await purge(purged.path);
     release();
@@ -379,7 +384,23 @@ describe('a paused client', () => {
   }
 
   it('keeps its buffer if the response was purged and the origin has changed', async () => {
-    await expectBody(await waitUntil(() => pauseOnChanged(25 * MIB)), 25 * MIB);
+    await expectBody(await waitUntil(() => pauseOnPurged(25 * MIB, changed)), 25 * MIB);
+  });
+
+  it('requests the same range again if its response is a 206', async () => {
+    const bytes = 25 * MIB;
+    const range = `bytes=0-${bytes - 1}`;
+    const headers = { ...FRESH, etag: '"1"', 'content-range': `bytes 0-${bytes - 1}/${64 * MIB}` };
+    const ranges = new Set<string | undefined>();
+    const again: RequestListener = (request, response) => {
+      ranges.add(request.headers.range);
+      response.writeHead(206, { ...headers, 'content-length': bytes }).end(pattern.subarray(0, bytes));
+    };
+    await expectBody(
+      await waitUntil(() => pauseOnPurged(bytes, again, { range }, { status: 206, headers })),
+      bytes,
+    );
+    expect([...ranges]).toEqual([range]);
   });
 
   it('times out and releases the origin, while a slow one goes on', async () => {

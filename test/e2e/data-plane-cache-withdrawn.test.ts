@@ -266,6 +266,21 @@ describe('a confirmation', ownHeaders, () => {
     await page.get({ headers: BROWSER });
     await waitUntil(async () => (await page.decision(BROWSER)) === 'uri-miss');
   });
+
+  it.each([
+    [403, 'Browser'],
+    [410, 'Mozilla/5.0 (compatible; Roundel)'],
+  ])('of a %i is repeated as the client "%s"', async (status, agent) => {
+    const page = await browsedPage(STALE);
+    const before = page.fetches().length;
+    page.serve({ when: ['User-Agent: Browser'], answer: DOWN }, 'blue', response(status, 'gone'));
+    await page.get({ headers: { ...BROWSER, 'User-Agent': 'Other' } });
+    await waitUntil(() => page.fetches().length >= before + 3);
+    const agents = page
+      .fetches()
+      .map(({ fields }) => fields.find(([name]) => /^user-agent$/i.test(name))?.[1]);
+    expect(agents.slice(before)).toEqual(['Other', 'Browser', agent]);
+  });
 });
 
 describe('one failed revalidation', () => {

@@ -35,13 +35,13 @@ async function send(line: string) {
   return client;
 }
 
-const logged = (count: number) =>
+const logged = (count: number, field = 'status') =>
   waitUntil(() => {
     const lines = product.log
       .join('\n')
       .split('\n')
       .filter((line) => line.includes(`"site${sites}.test"`));
-    return lines.length >= count ? lines.map((line) => JSON.parse(line).status) : null;
+    return lines.length >= count ? lines.map((line) => JSON.parse(line)[field]) : null;
   });
 
 describe.each(['in the queue', 'for a restart'])('a request that waits %s', (wait) => {
@@ -82,6 +82,19 @@ describe.each(['in the queue', 'for a restart'])('a request that waits %s', (wai
     await stays.until('served');
     await outlast(500);
     expect(ledger.requestLines({ on: '* /p/*' })).toEqual(['POST /p/stays']);
+  });
+
+  it('is logged with the time that it took', async () => {
+    const unblock = await block();
+    const sentAt = Date.now();
+    const client = await send('GET /p/stays');
+    await unblock();
+    await client.until('served');
+    // In the queue, the request that it waited for is logged too.
+    const durationMs = Math.min(...(await logged(wait === 'in the queue' ? 2 : 1, 'durationMs')));
+    expect(durationMs).toBeGreaterThanOrEqual(0);
+    // The runtime's clock may lag, since it advances only with I/O.
+    expect(durationMs).toBeLessThan(Date.now() - sentAt + WAIT_MS);
   });
 
   it('counts as aborted if it was waiting for the auth service', ON_LINUX, async () => {
