@@ -22,7 +22,7 @@ export interface Visit {
 
 export interface Incident {
   readonly atMs: number;
-  readonly type: 'purge' | 'unrelated purge' | 'shard down' | 'slices lost';
+  readonly type: 'purge' | 'tag purge' | 'unrelated purge' | 'shard down' | 'slices lost';
 }
 
 export interface OriginRequest {

@@ -35,7 +35,7 @@ export function serveFromCache(
     // The client has sent `only-if-cached`.
     if (cached.type === 'not-cached') return { code: 'not-cached', detail: cached.detail };
     if (cached.type === 'shed') return shedError(edge);
-    if (cached.type === 'forward' && cached.waitOn)
+    if (cached.type !== 'hit' && cached.waitOn)
       return firstOf(ctx, onMiss(ctx, cached, slicing), cached.waitOn(), serve);
     if (cached.type !== 'hit') return onMiss(ctx, cached, slicing);
     refreshInBackground(ctx, cached);

@@ -119,7 +119,10 @@ export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: nu
 }
 
 export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitAction {
-  if (waiter.own !== null && (event.type === 'ended' || waiter.own.hasEnded || waiter.own.response !== null))
+  if (
+    waiter.own !== null &&
+    (event.type === 'ended' || !waiter.own.isAlive(nowMs) || waiter.own.response !== null)
+  )
     return { type: 'fetch' };
   if (event.type === 'ended' && waiter.flight !== null) waiter.flight.holder = null;
   if (event.type === 'notice') {
@@ -149,7 +152,7 @@ function poll(waiter: Waiter, nowMs: number): WaitAction {
   const { fetches, ready } = candidatesOf(waiter, nowMs);
   const fetch = ready.find((one) => mayUse(waiter, one));
   if (fetch?.response) return { type: 'join', fetch, response: fetch.response };
-  if (waiter.own !== null) return { type: 'watch' };
+  if (waiter.own !== null) return waiter.isUnleased ? SLEEP : { type: 'watch' };
   if (waiter.awaited?.isAlive(nowMs) === false) waiter.missedHere++;
   waiter.awaited = fetches.findLast((one) => mayUse(waiter, one)) ?? null;
   const { flight, awaited } = waiter;
@@ -159,7 +162,10 @@ function poll(waiter: Waiter, nowMs: number): WaitAction {
     !mayUse(waiter, one) &&
     isOnTime(one) &&
     (one.response !== null || !one.mayBePurged);
-  const unconfirmed = ready.find(isConfirmable);
+  // A range is not worth a confirmation until its bytes are near.
+  const unconfirmed = (waiter.request.form === 'full' ? fetches : ready).find(
+    (one) => one.response !== null && isConfirmable(one),
+  );
   if (flight === null || givesUp(waiter, nowMs)) return lookUp(waiter, unconfirmed);
   if (waiter.isUnleased) return isWorthWaitingHere(waiter, nowMs) ? SLEEP : lookUp(waiter, unconfirmed);
   const { holder } = flight;
@@ -205,7 +211,9 @@ function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: nu
   const flight = enter(waiter);
   if (lease === null) {
     if (isWorthWaitingHere(waiter, nowMs)) return null;
-    return { type: 'fetch', fetch: urls.beginFetch(key, request, null, nowMs) };
+    const fetch = urls.beginFetch(key, request, null, nowMs);
+    if (waiter.outcome === 'timed-out') waiter.own = fetch;
+    return { type: 'fetch', fetch };
   }
   // A shard of an earlier release has no timing, and lets nobody overtake.
   const { token, timing = timingOf([], urls, nowMs) } = lease;

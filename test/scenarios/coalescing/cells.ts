@@ -3,4 +3,5 @@ import { cellsOf } from '../scenario.ts';
 import { MATRIX } from './matrix.ts';
 import { SITUATIONS } from './situations.ts';
 
-export const CELLS = [...MATRIX, ...SITUATIONS].flatMap(cellsOf);
+/** Those with a history come first, since the matrix's many private URLs use up the writes that a shard has for verdicts. */
+export const CELLS = [...SITUATIONS, ...MATRIX].flatMap(cellsOf);

@@ -84,6 +84,25 @@ const CROWDS: Scenario[] = [
     }),
   ),
   {
+    name: 'a crowd after a bot has been refused',
+    origin: ({ headers }) =>
+      headers['user-agent'] === 'bot' ? { status: 403, headers: {}, content: 'no', takesMs: 50 } : page(),
+    visits: [one(() => ({ headers: { 'user-agent': 'bot' } }), -4_000), ...crowd(6, anonymous)],
+    limits: { fetches: 1, waitMs: RENDER_MS },
+  },
+  {
+    name: 'a crowd behind two signed-in users with 20 s pages',
+    origin: (request) => (isSignedIn(request) ? personal(request, 20_000, BY_COOKIE) : page(50, BY_COOKIE)),
+    visits: [one(signedIn, 0, IGNORED), one(signedIn, 200, IGNORED), ...crowd(5, anonymous, 2_000)],
+    limits: { fetches: 3, waitMs: 50 },
+  },
+  {
+    name: 'a crowd on an expired 3 s page gets the stale copy',
+    origin: () => page(3_000, BRIEF),
+    visits: [aMinuteAgo(anonymous), one(anonymous, 0, IGNORED), ...crowd(5, anonymous, 400)],
+    limits: { fetches: 1, waitMs: 0 },
+  },
+  {
     name: 'a crowd on a page that was private and has been stored since',
     origin: (request) => (request.atMs < -50_000 ? personal(request) : page(RENDER_MS, BRIEF)),
     visits: [aMinuteAgo(anonymous), one(anonymous, -40_000), ...crowd(6, anonymous)],
@@ -152,6 +171,29 @@ const UNSHARED: Scenario[] = [
       limits: { fetches: 6, waitMs: 60 + (isKnown ? 0 : PATIENCE_MS) },
     })),
   ),
+  {
+    name: 'five users on an unknown private 5 s page',
+    origin: (request) => personal(request, 5_000),
+    visits: crowd(5, signedIn),
+    limits: { fetches: 5, waitMs: PATIENCE_MS + 5_000 },
+  },
+  {
+    name: "a private page beside a stale public one keeps the origin's 304",
+    origin: (request) =>
+      isSignedIn(request)
+        ? page(
+            request.headers['if-none-match'] === '"mine"' ? 10 : 1_100,
+            { 'cache-control': 'private' },
+            'mine',
+          )
+        : page(10, BRIEF),
+    visits: [
+      aMinuteAgo(anonymous),
+      one(signedIn, -5_000),
+      { atMs: 0, headers: { cookie: 'session=1', 'if-none-match': '"mine"' } },
+    ],
+    limits: { fetches: 1, waitMs: 10 },
+  },
   {
     name: "a private page keeps the origin's 304",
     origin: ({ headers }) =>
@@ -225,6 +267,21 @@ const PURGES: Scenario[] = [
     limits: { fetches: 11, waitMs: 2 * 1_000 },
     // A response that may not be stored cannot reach another isolate.
     acrossIsolates: { fetches: READERS.length },
+  },
+  {
+    name: 'a 1 s page whose tag is purged twice a second',
+    origin: () => page(1_000),
+    visits: [one(anonymous, -3_000), ...READERS],
+    incidents: TWICE_A_SECOND.map((atMs) => ({ atMs, type: 'tag purge' })),
+    limits: { fetches: 11, waitMs: 2 * 1_000 },
+    acrossIsolates: { fetches: READERS.length },
+  },
+  {
+    name: 'visitors after a purge by tag do not get the first fetch of a new page',
+    origin: ({ isFirst }) => page(1_000, {}, isFirst ? 'old' : 'new'),
+    visits: [one(anonymous, 0, IGNORED), ...crowd(5, anonymous, 700)],
+    incidents: [{ atMs: 200, type: 'tag purge' }],
+    limits: { fetches: 2, waitMs: 1_400 },
   },
   {
     name: 'a 1 s page that gets a POST twice a second',

@@ -169,7 +169,10 @@ class Play {
     if (type === 'slices lost') this.#slices.clear();
     else if (type === 'shard down') this.#isShardDown = true;
     else
-      await this.#purge(`purge-${atMs}`, type === 'purge' ? { urls: [this.#url] } : { tags: ['unrelated'] });
+      await this.#purge(
+        `purge-${atMs}`,
+        type === 'purge' ? { urls: [this.#url] } : { tags: [type === 'tag purge' ? 'page' : 'unrelated'] },
+      );
   }
 
   async #purge(name: string, selection: object): Promise<void> {

@@ -38,17 +38,20 @@ export interface CacheHit {
   readonly collapsed?: boolean;
 }
 
-export interface CacheForward {
+interface Fetching {
+  /** Set if requests of this isolate may wait for the response. */
+  readonly fetch?: LocalFetch | undefined;
+  /** Set if the request overtakes a fetch. Returns a hit if that one responds first after all. */
+  readonly waitOn?: (() => Promise<CacheResult>) | undefined;
+}
+
+export interface CacheForward extends Fetching {
   readonly type: 'forward';
   readonly key: string;
   readonly forward: ForwardReason;
   readonly reason: string;
   /** Null if another request stores this key, or this one's response may not be stored. */
   readonly lease: FillToken | null;
-  /** Set if requests of this isolate may wait for the response. */
-  readonly fetch?: LocalFetch | undefined;
-  /** Set if the request overtakes a fetch. Returns a hit if that one responds first after all. */
-  readonly waitOn?: () => Promise<CacheResult>;
   /** Stands in for `lease` during a crawl. Releasing it tells the shard that the response is uncacheable anyway. */
   readonly crawlToken?: FillToken | null;
   /** The shard wants to see the next request for this URL, so this isolate keeps no copy. */
@@ -93,17 +96,15 @@ export type Miss = Exclude<CacheResult, { type: 'hit' | 'not-cached' | 'shed' }>
 
 export type CacheResult =
   /** The route does not cache. */
-  | { readonly type: 'off'; readonly fetch?: undefined }
+  | (Fetching & { readonly type: 'off' })
   /** The cache is bypassed, or is unavailable. */
-  | {
+  | (Fetching & {
       readonly type: 'bypass';
       readonly forward: ForwardReason;
       readonly reason: string | null;
-      /** Set if the shard is unreachable, and this request fetches for coalesced requests too. */
-      readonly fetch?: LocalFetch | undefined;
       /** Set for a POST whose response may be stored for later GETs. */
       readonly change?: { readonly key: string; readonly token: FillToken };
-    }
+    })
   /** The client wants only a stored response (RFC 9111 §5.2.1.7). */
   | { readonly type: 'not-cached'; readonly detail: string }
   /** The shard is overloaded. Bypassing it would only overload the origin too. */

@@ -40,7 +40,7 @@ export function lookupSignature(map: ShardMap, options: LookupOptions): object {
     policy,
     options.readOptions,
     chunksAbove,
-    options.storesFromSecond === true,
+    options.storesFromSecond,
     options.crawlThreshold,
   ];
 }

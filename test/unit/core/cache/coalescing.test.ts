@@ -131,6 +131,15 @@ describe('a fetch of this isolate', () => {
     expect(types([follower, tooLate])).toEqual(op === 1 ? ['join', 'look-up'] : ['sleep', 'sleep']);
   });
 
+  it('is named in the lookup of a request that it can serve only later, which would otherwise get a lease', () => {
+    const urls = new UrlStates();
+    const fetch = Object.assign(fetchBy(arrive(urls), GRANTED), { response: RESPONSE });
+    urls.peek('k')?.learnVary(['accept-language']);
+    expect(poll(arrive(urls, { fit: () => 'later' }))).toMatchObject({
+      terms: { confirms: { fetchId: fetch.leaseId } },
+    });
+  });
+
   it('is confirmed by its tags after a purge', () => {
     const urls = new UrlStates();
     const fetch = fetchBy(arrive(urls), GRANTED);

@@ -55,7 +55,7 @@ export class ShardQuery {
   }
 
   /** Every field costs a hit CPU time, even if it is undefined, and so does spreading. */
-  options(terms?: Terms): LookupOptions {
+  options(terms?: Terms, fallback = this.ctx.currentFallbackPool()): LookupOptions {
     const { ctx } = this;
     const { edge, snapshot, method, route, fields } = ctx;
     const { key, keyParts, isAlias, policy, chunksAbove } = this.keyed;
@@ -69,7 +69,7 @@ export class ShardQuery {
       chunksAbove,
       method,
       fields: isPartialRequest(ctx) ? fields : withoutRange(fields),
-      fallback: ctx.currentFallbackPool(),
+      fallback,
       readOptions: {
         level: terms?.confirms ? CONFIRM_LEVEL : consistency,
         bookmark: consistency === 'session' ? sessionOf(ctx) : {},
@@ -142,7 +142,7 @@ export function advanceBookmark(ctx: RequestContext, { groupId, bookmark }: Posi
 }
 
 /** The log positions that the client's session has seen. An unreadable bookmark counts as none. */
-export function sessionOf({ received }: RequestContext): Bookmark {
+function sessionOf({ received }: RequestContext): Bookmark {
   const reading = decodeBookmark(fieldValue(received, 'roundel-bookmark') ?? '');
   return reading.type === 'bookmark' ? reading.bookmark : {};
 }

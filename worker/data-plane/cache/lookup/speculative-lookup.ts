@@ -1,14 +1,11 @@
 // Speculative lookup: while a request waits for the isolate's configuration to be checked, routes it by the one that
 // may be outdated, only to send its cache lookup in parallel and save a round trip (speculative-result.ts holds
 // the result). No rule is applied here, and nothing is served.
-import { isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
-import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
 import { hasRules } from '../../../../core/config/routing/rule-order.ts';
 import type { Target } from '../../../../core/http/url/target.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { isUnconditional } from '../../../../core/site-rules/rewrite.ts';
 import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
-import { groupOfKey } from '../../../shards/group-of-key.ts';
 import { type IncomingRequest, RequestContext } from '../../request/request-context.ts';
 import { newState } from '../../request/request-state.ts';
 import { routeRequest } from '../../request/route-request.ts';
@@ -21,10 +18,11 @@ import {
 import { holdsLease } from '../coalescing/lease.ts';
 import { contestedVary, lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
-import { admissionOptionsOf } from '../shard/admission-options.ts';
-import { lookupOptionsOf, sendLookup } from '../shard/send-lookup.ts';
-import { sessionOf } from './shard-query.ts';
+import { sendLookup } from '../shard/send-lookup.ts';
+import { ShardQuery } from './shard-query.ts';
 import { bypassOf, keyedLookupOf } from './tiered-lookup.ts';
+
+const WITHOUT_LEASE = { wantLease: false, storesFromSecond: false, crawlThreshold: 0 };
 
 /** Does nothing if there is nothing to gain. */
 export function startSpeculativeLookup(incoming: IncomingRequest, target: Target): void {
@@ -53,26 +51,15 @@ async function lookUpSpeculatively(
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
   // The data center makes one call for such a response, and confirms the configuration sooner than a shard.
   if (mayUseCopies && contestedVary(ctx, keyed.key)) return null;
-  // The request's own lookup tells the shard what this isolate knows.
-  if (isUnshared(edge.urls.peek(keyed.key)?.verdicts[0])) return null;
+  // What the isolate knows depends on its pools.
+  if (!isInstalledSnapshot && edge.urls.peek(keyed.key)) return null;
   if (!edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;
   if (edge.invalidations.has(keyed.key)) return null;
   // A client that a rule may refuse must not hold up others, nor decide what is stored.
   const wantLease = holdsLease(ctx) && !hasRules(route) && ctx.guards.length === 0;
-  const admission = admissionOptionsOf(snapshot, route, ctx.received);
-  const options = lookupOptionsOf(ctx, {
-    ...keyed,
-    level: consistency,
-    bookmark: consistency === 'session' ? sessionOf(ctx) : {},
-    fallback: isInstalledSnapshot ? ctx.currentFallbackPool() : null,
-    fields: isPartialRequest(ctx) ? ctx.fields : withoutRange(ctx.fields),
-    isEarly: true,
-    patienceMs: edge.urls.patienceMs,
-    wantLease,
-    ...(wantLease && { ...admission, asker: edge.newRequestId() }),
-    seenT: edge.copyFreshness.lastSeenChangeAt(groupOfKey(snapshot.shardMap, keyed.key).groupId),
-  });
+  const usual = new ShardQuery(ctx, keyed).options(undefined, isInstalledSnapshot ? undefined : null);
+  const options = { ...usual, isEarly: true, ...(!wantLease && WITHOUT_LEASE) };
   const sentAt = edge.now();
   const lookup = await sendLookup(ctx, options);
   const lease = lookup.type === 'decision' ? lookup.lease : null;
@@ -80,7 +67,7 @@ async function lookUpSpeculatively(
     lookup,
     sentAt,
     options,
-    signature: lookupSignature(snapshot.shardMap, { ...options, ...admission }),
+    signature: lookupSignature(snapshot.shardMap, usual),
     releaseLease: () =>
       lease && ctx.executionCtx.waitUntil(edge.shards.cache.release(snapshot.shardMap, keyed.key, lease)),
   };

@@ -43,7 +43,7 @@ export async function waitForFetch(
   let hasWaited = waiter.flight !== null;
   const conclude = (result: CacheResult, outcome: WaitOutcome): CacheResult => {
     remote.stop();
-    if (!hasWaited) return result;
+    if (!hasWaited && outcome !== 'timed-out') return result;
     ctx.state.wait = { ms: edge.now() - waiter.arrivedAt, outcome };
     return result.type === 'hit' ? { ...result, collapsed: true } : result;
   };
@@ -156,24 +156,22 @@ function isWorthWaitingFor(ctx: RequestContext, { reason, stale }: CacheForward)
 
 function staleUseOf(
   ctx: RequestContext,
-  { stale, part }: CacheForward,
+  { stale, part, forward }: CacheForward,
   { failedPool }: Lookup,
 ): MissEvent['stale'] {
   if (stale === null) return part === null ? 'none' : 'forbidden';
   const { edge, route } = ctx;
   const action = decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache);
   if (action !== 'serve-stale') return 'forbidden';
-  return failedPool === (ctx.currentFallbackPool() ?? ctx.splitPool ?? route.pool) ? 'due' : 'permitted';
+  if (failedPool === (ctx.currentFallbackPool() ?? ctx.splitPool ?? route.pool)) return 'due';
+  // A client that reloads prefers waiting to the response that it has.
+  return forward === 'request' ? 'forbidden' : 'permitted';
 }
 
 function missOf(query: ShardQuery, waiter: Waiter, { found }: ShardMiss, fetch?: LocalFetch): CacheResult {
-  if (found === null) return { ...BYPASS, fetch };
-  if (found.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way' };
-  return {
-    ...found.result,
-    fetch,
-    ...(waiter.own && { waitOn: () => waitForFetch(query, waiter, { type: 'poll' }) }),
-  };
+  if (found?.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way' };
+  const waitOn = waiter.own ? () => waitForFetch(query, waiter, { type: 'poll' }) : undefined;
+  return { ...(found?.result ?? BYPASS), fetch, waitOn };
 }
 
 function staleOf(ctx: RequestContext, miss: CacheForward | undefined, refreshes: boolean): CacheResult {
