@@ -6,7 +6,7 @@ export const PATIENCE_MS = 1_500;
 /** Each further fetch waits this many times longer, so that a slow origin gets few. */
 const BACKOFF = 3;
 /** In units of the patience. A body that is arriving gets this long too. */
-const PATIENCE_MAX = 10;
+export const PATIENCE_MAX = 10;
 const SLOW_PAGE_MARGIN = 1.25;
 
 export interface RunningFetch {

@@ -10,8 +10,10 @@ import type { SliceStoreEnv } from '../../worker/isolate/slice-bindings.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from '../../worker/index.ts';
 
+const PATIENT_MS = 600_000;
+
 let memory: Reservation | undefined;
-let initial: SliceState | undefined;
+let initial: Partial<SliceState> | undefined;
 const counts = { reads: 0, lockWaits: 0 };
 
 const fetch: typeof product.fetch = async (request, env, context) => {
@@ -19,23 +21,25 @@ const fetch: typeof product.fetch = async (request, env, context) => {
   const edge = edgeOf(env);
   const { slices, budget, shards } = edge;
   if (initial === undefined) {
-    initial = structuredClone({ subrequestsMax: slices.subrequestsMax, waitMs: slices.waitMs }) as SliceState;
+    initial = { subrequestsMax: slices.subrequestsMax };
     const awaitFill = shards.cache.awaitFill.bind(shards.cache);
-    shards.cache.awaitFill = (...args) => {
+    shards.cache.awaitFill = async (...args) => {
       counts.lockWaits++;
-      return awaitFill(...args);
+      const reply = await awaitFill(...args);
+      const waitsOn = reply.type === 'fetching' && slices.firstByteMs >= PATIENT_MS;
+      return waitsOn ? shards.cache.awaitFill(...args) : reply;
     };
   }
   memory?.renew();
   if (new URL(request.url).pathname === '/__test/slices') {
     if (fault === 'reset') {
       memory?.release();
-      Object.assign(slices, new SliceState(1), structuredClone(initial));
+      Object.assign(slices, new SliceState(1), initial);
       Object.assign(counts, { reads: 0, lockWaits: 0 });
     } else if (fault === 'no-memory') {
       memory = budget.open();
       memory.resize(BUFFER_BYTES_MAX - budget.reservedBytes, true);
-    } else if (fault === 'patient') Object.assign(slices.waitMs, { first: 600_000, later: 600_000 });
+    } else if (fault === 'patient') Object.assign(slices, { firstByteMs: PATIENT_MS });
     else if (fault === 'few-subrequests' && Number.isFinite(slices.subrequestsMax))
       Object.assign(slices, { subrequestsMax: 1 });
     return Response.json({ ...counts, reservedBytes: budget.reservedBytes, limit: slices.subrequestsMax });

@@ -6,9 +6,7 @@ import { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
-import { PartLimiter } from '../../core/cache/part-limiter.ts';
 import { SliceState } from '../../core/cache/slices/slice-state.ts';
-import { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import { healthMonitor, homeOf, type SingleObject, singleObject } from '../../core/config/named-objects.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
@@ -51,7 +49,6 @@ import { Passwords } from './passwords.ts';
 import { PlatformCache } from './platform-cache.ts';
 import { pollExtras } from './poll-extras.ts';
 import { PoolRegistry } from './pool-registry.ts';
-import { PopularBodies } from './popular-bodies.ts';
 import { RateLimits } from './rate-limits.ts';
 import { SealedCache } from './sealed-cache.ts';
 import { SharedSnapshots } from './shared-snapshots.ts';
@@ -126,7 +123,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   let requests = 0;
   const budget = new MemoryBudget(now, replicas);
   const loans = new BodyLoans(budget);
-  let memory = new MemoryTier(0);
+  const urls = new UrlStates(Number(env.ROUNDEL_PATIENCE_MS) || undefined);
+  let memory = new MemoryTier(0, urls);
   const newRequestId = () => `${isolateId}-${(requests++).toString(36)}`;
 
   // A stub belongs to the request that makes it, and is dead after a failure, so each call gets a new one.
@@ -211,25 +209,22 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     warm: { since: Number.NEGATIVE_INFINITY, groups: new Map() },
     targetOf: createTargetMemory(),
     speculativeLookups: new SpeculativeLookupLimiter(),
-    unstableFiles: new UnstableFiles(),
     // Plain workerd has no limit on subrequests.
     slices: new SliceState(
       env.ROUNDEL_ONE_MACHINE === undefined ? Number(env.ROUNDEL_SUBREQUESTS) : Infinity,
     ),
-    parts: new PartLimiter(),
     rateLimits: new RateLimits(now, random),
     passwords: new Passwords(now),
     closedClients: new ClosedClients(env.ROUNDEL_CLOSED_CLIENTS),
-    urls: new UrlStates(Number(env.ROUNDEL_PATIENCE_MS) || undefined),
+    urls,
     invalidations: new PendingInvalidations(),
     copyFreshness: new CopyFreshness(),
     refreshAhead: new RefreshAheadSchedule(),
     budget,
     loans,
-    popularBodies: new PopularBodies(now),
     memory(bytesMax) {
       if (memory.bytesMax !== bytesMax) {
-        memory = new MemoryTier(bytesMax);
+        memory = new MemoryTier(bytesMax, urls);
         budget.attach(memory);
       }
       budget.sweep();

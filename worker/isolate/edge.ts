@@ -4,9 +4,7 @@ import type { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
-import type { PartLimiter } from '../../core/cache/part-limiter.ts';
 import type { SliceState } from '../../core/cache/slices/slice-state.ts';
-import type { UnstableFiles } from '../../core/cache/slices/unstable-files.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { ParsedTarget } from '../../core/http/url/target.ts';
 import type { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
@@ -32,7 +30,6 @@ import type { ExplainTokens } from './explain-tokens.ts';
 import type { Passwords } from './passwords.ts';
 import type { PlatformCache } from './platform-cache.ts';
 import type { PoolSource } from './pool-registry.ts';
-import type { PopularBodies } from './popular-bodies.ts';
 import type { RateLimits } from './rate-limits.ts';
 import type { SealedCache } from './sealed-cache.ts';
 
@@ -57,9 +54,7 @@ export interface Edge {
   /** Null if ROUNDEL_AFFINITY_SECRET is not set. */
   readonly affinitySigner: AffinitySigner | null;
   readonly speculativeLookups: SpeculativeLookupLimiter;
-  readonly unstableFiles: UnstableFiles;
   readonly slices: SliceState;
-  readonly parts: PartLimiter;
   readonly rateLimits: RateLimits;
   readonly passwords: Passwords;
   readonly closedClients: ClosedClients;
@@ -79,7 +74,6 @@ export interface Edge {
   readonly refreshAhead: RefreshAheadSchedule;
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;
-  readonly popularBodies: PopularBodies;
   /** Returns the in-memory cache. Passing another size replaces it with an empty one. */
   memory(bytesMax: number): MemoryTier;
   readonly proofs: SuccessLog;

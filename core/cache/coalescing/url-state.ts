@@ -5,6 +5,7 @@ import { fieldValue } from '../../http/fields.ts';
 import type { FillToken } from '../../leases/lease.ts';
 import { PATIENCE_MS } from '../../leases/overtaking.ts';
 import { setBounded } from '../../set-bounded.ts';
+import { LargeFile } from '../slices/large-file.ts';
 import { ACCEPT_ENCODING } from '../variants.ts';
 import { expectedSelecting, flightIdOf, type Sample, varyNamesOf } from './flight-id.ts';
 import { LocalFetch, type SharedResponse } from './local-fetch.ts';
@@ -13,6 +14,8 @@ import { type SharingRequest, type Verdict, withVerdict } from './verdicts.ts';
 const URLS_MAX = 1_000;
 /** For each URL. Beyond it, the oldest fetch, flight or claim is forgotten. */
 const ENTRIES_MAX = 64;
+/** A large body is popular if it is hit again before this many others are. */
+const LARGE_BODIES_MAX = 128;
 const CODINGS_MAX = 4;
 /** Every waiting request polls more often than this. */
 const IDLE_MS = 2_000;
@@ -48,6 +51,11 @@ export class UrlState {
   vary: readonly string[] = [];
   /** When a request last waited. */
   polledAt = Number.NEGATIVE_INFINITY;
+  file: LargeFile | undefined;
+  /** The copy in memory that has last ceased to serve requests. */
+  lapse: { readonly vary: readonly string[]; readonly requestedAt: number; readonly at: number } | undefined;
+  /** The isolate's count of large bodies at this one's last hit. */
+  largeBodies = Number.NEGATIVE_INFINITY;
   /** A response for each content coding. */
   #samples = new Map<string, Sample>();
   #flightIds = new WeakMap<SharingRequest, string>();
@@ -167,6 +175,7 @@ export class UrlStates {
   lastTicket = 0;
   #sweptAt = 0;
   readonly #byKey = new Map<string, UrlState>();
+  #largeBodies = 0;
 
   constructor(patienceMs = PATIENCE_MS) {
     this.patienceMs = patienceMs;
@@ -178,20 +187,34 @@ export class UrlStates {
 
   /** Evicts the least recently opened records, except those that are in use. O(1). */
   open(key: string, nowMs: number): UrlState {
+    this.#sweep(nowMs);
     const url = this.#byKey.get(key) ?? new UrlState();
     this.#byKey.delete(key);
     for (let tries = 0; tries < 2 && this.#byKey.size >= URLS_MAX; tries++) {
       const [oldestKey, oldest] = this.#byKey.entries().next().value as [string, UrlState];
       this.#byKey.delete(oldestKey);
-      if (oldest.isBusy(nowMs)) this.#byKey.set(oldestKey, oldest);
+      const keepsFile = this.#byKey.size < 2 * URLS_MAX && oldest.file?.isInUse(nowMs);
+      if (keepsFile || oldest.isBusy(nowMs)) this.#byKey.set(oldestKey, oldest);
     }
     this.#byKey.set(key, url);
     return url;
   }
 
+  openFile(key: string, nowMs: number): LargeFile {
+    const url = this.open(key, nowMs);
+    url.file ??= new LargeFile(this.patienceMs);
+    return url.file;
+  }
+
+  /** Counts a hit on a large body, and returns whether that is popular. */
+  countLargeHit(url: UrlState): boolean {
+    const isPopular = this.#largeBodies - url.largeBodies < LARGE_BODIES_MAX;
+    url.largeBodies = isPopular ? this.#largeBodies : ++this.#largeBodies;
+    return isPopular;
+  }
+
   /** Call it before the request is sent: the fetch may serve every request that has arrived so far. */
   beginFetch(key: string, request: SharingRequest, leaseId: string | null, nowMs: number): LocalFetch {
-    this.#sweep(nowMs);
     const fetch = new LocalFetch(request, this.lastTicket, nowMs);
     fetch.leaseId = leaseId;
     this.open(key, nowMs).addFetch(fetch);
@@ -202,6 +225,9 @@ export class UrlStates {
   #sweep(nowMs: number): void {
     if (nowMs - this.#sweptAt < IDLE_MS) return;
     this.#sweptAt = nowMs;
-    for (const url of this.#byKey.values()) url.fetches(nowMs);
+    for (const url of this.#byKey.values()) {
+      url.fetches(nowMs);
+      url.file?.fills(nowMs);
+    }
   }
 }

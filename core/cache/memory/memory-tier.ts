@@ -4,8 +4,8 @@
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
-import { LruMap } from '../../lru-map.ts';
 import { isRangeRequest } from '../bypass.ts';
+import type { UrlStates } from '../coalescing/url-state.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
 import type { StoredResponse } from '../stored-response.ts';
@@ -48,19 +48,16 @@ const HASH_BYTES = 96;
  * While a response is stale, one request per interval calls the shard, because its refresh may have finished or failed.
  */
 const STALE_LOOKUP_INTERVAL_MS = 1_000;
-/** Beyond this many keys the table is cleared, which costs one lookup per key. */
-const STALE_LOOKUP_KEYS_MAX = 1_024;
-const LAPSED_KEYS_MAX = 256;
+const STALE_LOOKUP = 'stale lookup';
 const LAPSE_MS = 1_000;
 
 export class MemoryTier extends ReplyCache<MemoryEntry> {
-  /** When a request last went to the shard for a stale response. */
-  readonly #staleLookupAt = new Map<string, number>();
-  readonly #lapses = new LruMap<string, { vary: string[]; requestedAt: number; at: number }>(LAPSED_KEYS_MAX);
+  readonly #urls: UrlStates;
 
   /** With a `bytesMax` of 0, nothing is cached. */
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, urls: UrlStates) {
     super(bytesMax, { isSame: (one, other) => isSameVariant(one.stored, other.stored), bytesOf });
+    this.#urls = urls;
   }
 
   /**
@@ -79,29 +76,28 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   findStale(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
     const found = this.#choose(key, request, nowMs, policy, true);
     if (found === null) return null;
-    const sinceMs = nowMs - (this.#staleLookupAt.get(key) ?? Number.NEGATIVE_INFINITY);
-    if (sinceMs >= 0 && sinceMs < STALE_LOOKUP_INTERVAL_MS) return found;
+    const url = this.#urls.open(key, nowMs);
+    if (url.isClaimed(STALE_LOOKUP, nowMs)) return found;
     const { method, ownFields: fields } = request;
     if (method !== 'GET' || isRangeRequest({ method, fields })) return null;
-    if (this.#staleLookupAt.size >= STALE_LOOKUP_KEYS_MAX) this.#staleLookupAt.clear();
-    this.#staleLookupAt.set(key, nowMs);
+    url.hold(STALE_LOOKUP, STALE_LOOKUP_INTERVAL_MS, nowMs);
     return null;
   }
 
   /** A refresh has ended, so the next request that finds the response stale calls the shard. */
   refreshEnded(key: string): void {
-    this.#staleLookupAt.delete(key);
+    this.#urls.peek(key)?.release(STALE_LOOKUP);
   }
 
   /** The names in the Vary of a response that has just ceased to serve requests, probably in other isolates too. */
   lapsedVary(key: string, nowMs: number): readonly string[] | undefined {
-    const lapse = this.#lapses.peek(key);
+    const lapse = this.#urls.peek(key)?.lapse;
     return lapse && nowMs - lapse.at < LAPSE_MS ? lapse.vary : undefined;
   }
 
   protected override onLapse(key: string, { stored, requestedAt }: MemoryEntry, at: number): void {
-    if (this.#lapses.peek(key)?.requestedAt !== requestedAt)
-      this.#lapses.set(key, { vary: stored.vary.map(([name]) => name), requestedAt, at });
+    if (this.#urls.peek(key)?.lapse?.requestedAt !== requestedAt)
+      this.#urls.open(key, at).lapse = { vary: stored.vary.map(([name]) => name), requestedAt, at };
   }
 
   #choose(

@@ -1,6 +1,4 @@
-// What the downloads of one isolate share: the slices that are being fetched, and whether the store works.
-
-import { SliceFills } from './slice-fills.ts';
+// What the downloads of one isolate share: whether the store works, and their limits.
 
 /** A single failure costs only its slice. */
 const FAILURES_MAX = 2;
@@ -35,13 +33,12 @@ const SUBREQUESTS_DEFAULT = 10_000;
 const SUBREQUESTS_SHARE = 0.9;
 
 export class SliceState {
-  readonly fills = new SliceFills();
   readonly reads = new StoreCircuit();
   readonly writes = new StoreCircuit();
   /** After this many subrequests a download goes on without slices. */
   readonly subrequestsMax: number;
-  /** How long a viewer waits for bytes that another request may bring: for its first byte, and for later ones. */
-  readonly waitMs = { first: 250, later: 2_000 };
+  /** How long a viewer waits for its first byte if that is far ahead of a fill, or another isolate has the fill. */
+  readonly firstByteMs = 250;
 
   /** `subrequests`: the platform's limit. */
   constructor(subrequests: number) {

@@ -317,4 +317,44 @@ const SLICES: Scenario[] = [false, true].map((isStuck) => ({
   acrossIsolates: { fetches: 6, waitMs: RENDER_MS + 300 },
 }));
 
-export const SITUATIONS: readonly Scenario[] = [...CROWDS, ...UNSHARED, ...STUCK, ...PURGES, ...SLICES];
+const FATES_OF_SLICES: Scenario[] = [
+  {
+    name: 'a missing slice whose fetch is killed',
+    origin: () => page(),
+    visits: [one(anonymous, 0, { ...IGNORED, killedAtMs: 500 }), ...crowd(5, anonymous, 1_400)],
+    limits: { fetches: 2, waitMs: PATIENCE_MS - 1_400 + RENDER_MS },
+  },
+  {
+    name: 'a missing slice whose fetch is overdue already',
+    origin: ({ isFirst }: { isFirst: boolean }) => page(isFirst ? NEVER_MS : RENDER_MS),
+    visits: [one(anonymous, 0, IGNORED), one(anonymous, 2_000)],
+    limits: { fetches: 2, waitMs: RENDER_MS },
+  },
+  {
+    name: 'a missing slice that is slow',
+    origin: ({ atMs }: { atMs: number }) => page(atMs < 0 ? RENDER_MS : 5_000),
+    visits: crowd(6, anonymous),
+    limits: { fetches: 2, waitMs: PATIENCE_MS + 5_000 },
+  },
+  {
+    name: 'a missing slice that may not be shared',
+    origin: () => page(),
+    visits: crowd(6, () => ({ headers: { 'cache-control': 'no-store' } })),
+    limits: { fetches: 6, waitMs: 2 * RENDER_MS },
+  },
+].map((fate) => ({
+  ...fate,
+  route: 'files',
+  visits: [one(anonymous, -4_000), ...fate.visits],
+  incidents: [{ atMs: -100, type: 'slices lost' }],
+  acrossIsolates: { fetches: 6 },
+}));
+
+export const SITUATIONS: readonly Scenario[] = [
+  ...CROWDS,
+  ...UNSHARED,
+  ...STUCK,
+  ...PURGES,
+  ...SLICES,
+  ...FATES_OF_SLICES,
+];

@@ -31,10 +31,12 @@ export interface RangeFailure {
   readonly error?: EdgeError;
 }
 
+/** `onUnshared` is called as soon as it is known that no other viewer gets bytes from this request. */
 export async function fetchRange(
   client: RequestContext,
   head: SlicedResponse,
   range: ByteRange,
+  onUnshared = () => {},
 ): Promise<OriginRun | RangeFailure> {
   const policy = client.route.cache;
   const ctx = client.forCache((fields) =>
@@ -46,10 +48,12 @@ export async function fetchRange(
   client.state.attempts = ctx.state.attempts;
   client.state.pool = ctx.state.pool;
   client.state.backend = ctx.state.backend;
+  const rangeClass =
+    origin.type === 'failed' ? 'failed' : classifyRange(head, range, exchangeOf(ctx, origin, fields), policy);
+  const isShared = rangeClass === 'shared';
+  if (!isShared) onUnshared();
   if (origin.type === 'failed') return { type: 'failed', cause: 'origin-aborted', error: origin.error };
   const { response, first } = origin;
-  const rangeClass = classifyRange(head, range, exchangeOf(ctx, origin, fields), policy);
-  const isShared = rangeClass === 'shared';
   const run = isShared || rangeClass === 'own' ? runOf(ctx, head, origin, isShared) : null;
   if (run !== null) return run;
   cancelBody(response, first);
@@ -78,7 +82,7 @@ export async function invalidateHead(ctx: RequestContext, head: SlicedResponse):
   const { edge, executionCtx } = ctx;
   const { key } = ctx.keyedUrl;
   const { generation } = head.sliced;
-  if (edge.unstableFiles.recordChange(key, generation, head.requestedAt, edge.now())) {
+  if (edge.urls.openFile(key, edge.now()).recordChange(generation, head.requestedAt, edge.now())) {
     const detail = { url: urlNameIn(ctx) };
     edge.telemetry.event(
       { at: edge.now(), type: 'slicing-paused', subject: ctx.route.id, detail },

@@ -1,20 +1,19 @@
-// A lock across all edges, so that one request fetches a slice or a head and the others wait for it. It is a shard's
+// A lock across all edges, so that one request fetches a slice and the others wait for it. It is a shard's
 // lease on a key under which nothing is stored, and it only saves the origin work: nothing is wrong if two hold it.
 
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
-import { sleep, within } from '../../../runtime/waiting.ts';
+import { within } from '../../../runtime/waiting.ts';
 import { startRenewingLease } from '../cache/coalescing/lease.ts';
 import { lookupOptionsOf, sendLookup } from '../cache/shard/send-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
-/** The pause if the shard cannot hold a waiting call. */
-const POLL_MS = 100;
-
-export type Lock =
-  /** `release` may be called repeatedly. */
-  | { readonly type: 'held'; release(): void }
-  /** `wait` resolves when the holder is done (true), or after `limitMs`. */
-  | { readonly type: 'taken'; wait(limitMs: number): Promise<boolean> };
+export interface Lock {
+  /** Waits for another holder until that is overdue, or for `limitMs`. True if it has finished. */
+  wait(limitMs: number): Promise<boolean>;
+  /** Call it when the origin has responded. Until then the lock is not renewed, so a stuck fetch is overtaken. */
+  keep(): void;
+  release(): void;
+}
 
 /** If the shard is unavailable, the caller holds the lock. `onCall` is called for each call to the shard. */
 export async function tryLock(ctx: RequestContext, name: string, onCall = () => {}): Promise<Lock> {
@@ -23,32 +22,29 @@ export async function tryLock(ctx: RequestContext, name: string, onCall = () => 
   // No URL begins like this.
   const key = httpEntryKey(`lock ${name}`);
   const noRequest = { fields: [], keyParts: [], fallback: null };
-  const options = lookupOptionsOf(ctx, { ...noRequest, level: 'any', key, wantLease: true });
+  const { patienceMs } = edge.urls;
+  const options = lookupOptionsOf(ctx, { ...noRequest, level: 'any', key, wantLease: true, patienceMs });
+  const beganAt = edge.now();
   onCall();
   const lookup = await sendLookup(ctx, options);
-  const { lease = null, takenBy } = lookup.type === 'decision' ? lookup : {};
-  if (takenBy) {
-    const wait = async (limitMs: number): Promise<boolean> => {
-      for (const until = edge.now() + limitMs; edge.now() < until; ) {
-        onCall();
-        const ending = cache.awaitFill(snapshot.shardMap, { ...options, wantLease: false }, takenBy);
-        const reply = await within(ending, until - edge.now());
-        if (reply === null || reply.type === 'ended') return reply !== null;
-        if (reply.type === 'not-held') await sleep(POLL_MS);
-      }
-      return false;
-    };
-    return { type: 'taken', wait };
-  }
-  if (lease === null) return { type: 'held', release() {} };
-  const stopRenewing = startRenewingLease(ctx, key, lease, onCall);
-  let isReleased = false;
-  const release = (): void => {
-    if (isReleased) return;
-    isReleased = true;
-    onCall();
-    executionCtx.waitUntil(cache.release(snapshot.shardMap, key, lease));
-    stopRenewing();
+  let { lease, takenBy, timing } = lookup.type === 'decision' ? lookup : {};
+  let stopRenewing = (): void => {};
+  return {
+    async wait(limitMs) {
+      if (!takenBy || limitMs === 0) return false;
+      onCall();
+      const ending = cache.awaitFill(snapshot.shardMap, { ...options, wantLease: false }, takenBy);
+      return (await within(ending, Math.min(limitMs, timing?.overtakeInMs ?? limitMs)))?.type === 'ended';
+    },
+    keep() {
+      if (lease) stopRenewing = startRenewingLease(ctx, key, lease, onCall, beganAt);
+    },
+    release() {
+      if (!lease) return;
+      onCall();
+      executionCtx.waitUntil(cache.release(snapshot.shardMap, key, lease));
+      lease = null;
+      stopRenewing();
+    },
   };
-  return { type: 'held', release };
 }

@@ -2,8 +2,9 @@
 // the origin's pace into a buffer that all viewers in the isolate read, and then stored. If there is no memory for that,
 // or the store takes nothing, the client's own bytes pass through at its pace.
 
+import { free } from '../../../core/cache/coalescing/segments.ts';
 import { requestControlOf } from '../../../core/cache/serving/reuse.ts';
-import type { SliceFill } from '../../../core/cache/slices/slice-fills.ts';
+import { SliceFill } from '../../../core/cache/slices/slice-fill.ts';
 import {
   endOfRun,
   gapIn,
@@ -14,6 +15,7 @@ import {
 import { namesDirective } from '../../../core/http/caching/cache-control.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
+import { holdMemory } from '../../../runtime/hold-memory.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { fetchRange, invalidateHead, type RangeFailure } from './fetch-range.ts';
@@ -22,7 +24,6 @@ import { type Lock, tryLock } from './shard-lock.ts';
 import { BLOCK_BYTES } from './slice-format.ts';
 import type { SliceStore } from './slice-store.ts';
 
-const HEARTBEAT_MS = 1_000;
 const LINGER_MS = 3_000;
 const LINGER_POLL_MS = 100;
 const NOT_CACHED: RangeFailure = {
@@ -71,58 +72,57 @@ export class SliceFetcher {
       this.failure = NOT_CACHED;
   }
 
-  /** The running or unstored fill of a slice, by any request in the isolate. */
-  find(slice: Slice): SliceFill | undefined {
-    const { edge } = this.#ctx;
+  /** The fill from which the byte at `at` may come, by any request in the isolate. */
+  find(slice: Slice, at: number): SliceFill | undefined {
     const own = [...this.fills.keys()].findLast((fill) => fill.slice.name === slice.name);
-    return own?.isStopped === false ? own : (edge.slices.fills.find(slice, edge.now()) ?? own);
+    return own?.isStopped === false ? own : (this.findRunning(slice, at) ?? own);
+  }
+
+  findRunning(slice: Slice, at: number): SliceFill | undefined {
+    return this.#file.findFill(slice, at, this.#ctx.edge.now());
   }
 
   /** Starts a fill that brings the bytes from `at` first, unless one is running. Undefined if there can be none. */
   fill(slice: Slice, at: number, known: Known, waitMs: number): SliceFill | undefined {
     const { edge, executionCtx } = this.#ctx;
-    const running = edge.slices.fills.find(slice, edge.now());
+    const running = this.findRunning(slice, at);
     if (running !== undefined || !this.#isShared()) return running;
     // A refused reservation would make other holders give up their buffers.
     if (!edge.budget.hasCapacity(rangeBytes(slice)) || !this.#store.mayWrite()) return undefined;
     const memory = edge.budget.reserve(rangeBytes(slice));
-    const fill = edge.slices.fills.begin(slice, at, edge.now());
+    if (memory === null) return undefined;
+    const fill = new SliceFill(slice, at, edge.now());
+    const lockMs = this.#file.addFill(fill) ? 0 : waitMs;
     const passed = new Promise<void>((resolve) => this.fills.set(fill, resolve));
-    const timer = setInterval(() => {
-      fill.heartbeatAt = edge.now();
-      memory?.renew();
-    }, HEARTBEAT_MS);
     const locking = tryLock(this.#ctx, slice.name, this.#store.countSubrequest);
-    const receiving = this.#inTurn(() => this.#receive(fill, at, known, locking, waitMs));
+    const receiving = this.#inTurn(() => this.#receive(fill, at, known, locking, lockMs));
     const work = async (): Promise<void> => {
       let isStored = false;
       try {
         isStored = (await (await receiving)?.isWhole) === true && (await this.#write(fill));
+        if (isStored) this.#file.endFills(slice, 'stored');
       } finally {
         fill.isStopped = true;
         this.onProgress();
-        const lock = await locking;
-        if (lock.type === 'held') lock.release();
+        (await locking).release();
         // The response has gone past these bytes, so unless they are stored, they are kept for the client.
         if (fill.whole.byteLength > 0) await (isStored ? linger(passed, memory) : passed);
-        clearInterval(timer);
         this.fills.delete(fill);
-        fill.free();
-        memory?.release();
+        free(fill.detach());
       }
     };
-    executionCtx.waitUntil(work());
+    executionCtx.waitUntil(holdMemory(memory, work));
     return fill;
   }
 
   /** Call when the client is at `slice`. An open response stays one slice ahead, so that other viewers rarely overtake it. */
-  advance(slice: Slice, waitMs: number): void {
+  advance(slice: Slice): void {
     for (const [fill, release] of this.fills) if (fill.slice.first < slice.first) release();
     void this.#inTurn(async () => {
       const run = this.#run;
       if (run === null || !run.reaches(run.at) || this.#isFinished) return;
       if (run.at === slice.last + 1 && run.at <= this.#last)
-        this.fill(sliceAt(this.#head.sliced, run.at), run.at, 'nothing', waitMs);
+        this.fill(sliceAt(this.#head.sliced, run.at), run.at, 'nothing', this.#ctx.edge.urls.patienceMs);
       if (run.at >= slice.first) return;
       // Other viewers have supplied the slices. But a signed link may expire, and then a new request would be refused.
       if (this.#head.mayBePersonal || this.#ctx.forwarded.query) return run.skipTo(slice.first);
@@ -136,7 +136,7 @@ export class SliceFetcher {
     const ctx = this.#ctx;
     // A fill that reads ahead is queued by the turn before it.
     for (let turn: unknown; turn !== this.#turn; await turn) turn = this.#turn;
-    const isWanted = this.#isShared() && ctx.edge.slices.fills.find(slice, ctx.edge.now()) === undefined;
+    const isWanted = this.#isShared() && this.findRunning(slice, range.first) === undefined;
     let mayWrite = isWanted && rangeBytes(range) === rangeBytes(slice) && this.#store.mayWrite();
     if (isWanted && !mayWrite && !ctx.edge.budget.hasCapacity(rangeBytes(slice)))
       this.#store.recordBypass('no-memory');
@@ -164,6 +164,10 @@ export class SliceFetcher {
     await this.#inTurn(async () => this.#run?.close());
   }
 
+  get #file() {
+    return this.#ctx.edge.urls.openFile(this.#ctx.keyedUrl.key, this.#ctx.edge.now());
+  }
+
   #isShared(): boolean {
     return this.failure === null && this.#run?.isShared !== false;
   }
@@ -176,10 +180,17 @@ export class SliceFetcher {
     if (known !== 'new') {
       const [lock, isStored] = await Promise.all([locking, known === 'nothing' && this.#store.has(slice)]);
       if (isStored) return null;
-      if (lock.type === 'taken' && (await lock.wait(waitMs)) && (await this.#store.has(slice))) return null;
+      fill.dueAt += waitMs;
+      if ((await lock.wait(waitMs)) && (await this.#store.has(slice))) return null;
     }
-    const run = await this.#runFrom(at, () => ending ?? this.#endOfRun(slice, lastWanted));
+    fill.dueAt = this.#ctx.edge.now();
+    const onUnshared = (): void => {
+      this.#file.endFills(slice, 'unshared');
+      void locking.then((lock) => lock.release());
+    };
+    const run = await this.#runFrom(at, () => ending ?? this.#endOfRun(slice, lastWanted), onUnshared);
     if (run === null || !run.isShared) return null;
+    void locking.then((lock) => lock.keep());
     const own = { first: Math.max(run.at, slice.first), last: Math.min(run.last, slice.last) };
     const gap = gapIn(slice, own);
     this.#ctx.edge.telemetry.recordSlice('miss');
@@ -211,6 +222,7 @@ export class SliceFetcher {
     const append = fill.appenderAt(range.first);
     for await (const bytes of run.read(range)) {
       append(bytes);
+      fill.dueAt = this.#ctx.edge.now();
       this.onProgress();
     }
     return run.at > range.last;
@@ -230,7 +242,7 @@ export class SliceFetcher {
   }
 
   /** Returns a response that reaches `first`, or null after a failure. The caller closes one that is not `#run`. */
-  async #runFrom(first: number, lastOf: () => Promise<number>): Promise<OriginRun | null> {
+  async #runFrom(first: number, lastOf: () => Promise<number>, onUnshared?: () => void) {
     const open = this.#run;
     if (open?.reaches(first)) return open;
     // The store has lost a slice that the open response has passed.
@@ -238,7 +250,7 @@ export class SliceFetcher {
     if (!isAhead) open?.close();
     const last = isAhead ? sliceAt(this.#head.sliced, first).last : await lastOf();
     this.#store.countSubrequest();
-    const run = await fetchRange(this.#ctx, this.#head, { first, last });
+    const run = await fetchRange(this.#ctx, this.#head, { first, last }, onUnshared);
     if (run.type === 'failed') this.failure = run;
     else if (!isAhead) this.#run = run;
     return run.type === 'run' ? run : null;
@@ -263,7 +275,7 @@ export class SliceFetcher {
 }
 
 /** While memory is plentiful, a stored slice stays in it for a moment, which spares a fast client reading it back. */
-async function linger(passed: Promise<void>, memory: Reservation | null): Promise<void> {
-  for (let ms = 0; ms < LINGER_MS && memory?.pressure === 'none'; ms += LINGER_POLL_MS)
+async function linger(passed: Promise<void>, memory: Reservation): Promise<void> {
+  for (let ms = 0; ms < LINGER_MS && memory.pressure === 'none'; ms += LINGER_POLL_MS)
     if ((await within(passed, LINGER_POLL_MS)) !== null) return;
 }

@@ -1,7 +1,7 @@
 // Reads one range of a sliced response for one client. Each slice comes from a fill that is running in the isolate, from
 // the store, or else from the origin. Whatever goes wrong with one slice, the next is tried afresh.
 
-import type { SliceFill } from '../../../core/cache/slices/slice-fills.ts';
+import type { SliceFill } from '../../../core/cache/slices/slice-fill.ts';
 import { type Slice, type SlicedResponse, sliceAt } from '../../../core/cache/storing/slices.ts';
 import type { ByteRange } from '../../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
@@ -85,7 +85,8 @@ export class SliceReader {
   }
 
   get #waitMs(): number {
-    return this.#ctx.edge.slices.waitMs[this.#at === this.#range.first ? 'first' : 'later'];
+    const { slices, urls } = this.#ctx.edge;
+    return this.#at === this.#range.first ? slices.firstByteMs : urls.patienceMs;
   }
 
   /** Each piece is valid until the next. Ends early after a failure. */
@@ -106,16 +107,16 @@ export class SliceReader {
   }
 
   async *#readSlice(slice: Slice, last: number): AsyncGenerator<Uint8Array> {
-    const { telemetry, slices } = this.#ctx.edge;
+    const { telemetry } = this.#ctx.edge;
     const fetcher = this.#fetcher;
-    let fill = fetcher.find(slice);
+    let fill = fetcher.find(slice, this.#at);
     let isCounted = false;
     const countHit = (): void => {
       if (!isCounted) telemetry.recordSlice('hit');
       isCounted = true;
     };
     for (let fills = 0; ; fills++) {
-      fetcher.advance(slice, slices.waitMs.later);
+      fetcher.advance(slice);
       const isOwn = fill !== undefined && fetcher.fills.has(fill);
       this.#source = isOwn ? 'fetched' : 'collapsed';
       for await (const bytes of fill ? this.#follow(fill, last, isOwn) : []) {
@@ -133,7 +134,10 @@ export class SliceReader {
         }
       }
       if (this.#at > last) return;
-      const next = fills < FILLS_MAX ? fetcher.fill(slice, this.#at, 'missing', this.#waitMs) : undefined;
+      const next =
+        fills < FILLS_MAX && !fill?.isUnshared
+          ? fetcher.fill(slice, this.#at, 'missing', this.#waitMs)
+          : undefined;
       if (next === undefined || next === fill) break;
       fill = next;
     }
@@ -141,7 +145,7 @@ export class SliceReader {
     yield* fetcher.pass(slice, { first: this.#at, last });
   }
 
-  /** Ends early if the fill stops, is freed, or is too far from the bytes that are due. */
+  /** Ends early if the fill stops, is overdue, or is too far from the bytes that are due. */
   async *#follow(fill: SliceFill, last: number, isOwn: boolean): AsyncGenerator<Uint8Array> {
     const { now } = this.#ctx.edge;
     // The fill may be freed while a write is pending, so each piece is a copy.
@@ -157,8 +161,11 @@ export class SliceReader {
         await new Promise<void>((resolve) => (this.#fetcher.onProgress = resolve));
       } else {
         const waitedMs = now() - since;
-        if (!fill.isAlive(now()) || (waitedMs >= this.#waitMs && !fill.isAboutToHave(this.#at))) return;
-        await sleep(Math.min(1 + waitedMs / 4, POLL_MS_MAX));
+        const next = fill.isUnshared ? undefined : this.#fetcher.findRunning(fill.slice, this.#at);
+        if (next === undefined) return;
+        if (next !== fill) fill = next;
+        else if (waitedMs >= this.#waitMs && !fill.isAboutToHave(this.#at)) return;
+        else await sleep(Math.min(1 + waitedMs / 4, POLL_MS_MAX));
       }
     }
   }

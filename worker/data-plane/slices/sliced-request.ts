@@ -58,7 +58,7 @@ export class SlicedRequest {
     if (reply.body.type === 'none' || reply.body.type === 'ranges') run?.close();
     if (reply.body.type === 'none') return respondFromHead(ctx, head, reply, null, status, origin);
     if (reply.body.type === 'ranges') return this.#passThrough('range');
-    if (run === null && edge.unstableFiles.has(ctx.keyedUrl.key, edge.now()))
+    if (run === null && edge.urls.peek(ctx.keyedUrl.key)?.file?.isUnstable(edge.now()))
       return this.#passThrough('unstable-etag');
     const range = reply.body.type === 'range' ? reply.body.range : { first: 0, last: head.sliced.bytes - 1 };
     const reader = new SliceReader(ctx, head, range, run);

@@ -2,6 +2,7 @@
 // never what the isolate itself has invalidated.
 
 import { describe, expect, it } from 'vitest';
+import { UrlStates } from '../../../../core/cache/coalescing/url-state.ts';
 import { type MemoryEntry, MemoryTier } from '../../../../core/cache/memory/memory-tier.ts';
 import { freshUntil } from '../../../../core/cache/memory/reply-cache.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
@@ -49,7 +50,7 @@ const find = (tier: MemoryTier, nowMs: number, request = get(), key = 'k') =>
 
 describe('the memory of an isolate', () => {
   it('serves up to the bound and not beyond, even if the response is fresh', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     tier.store('k', held([HOUR]), NOW);
     expect(find(tier, NOW + BOUND_MS - 1)).toMatchObject({ ttlSeconds: 3595 });
     expect(find(tier, NOW + BOUND_MS)).toBeNull();
@@ -57,7 +58,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('reports the Vary of an expired response for a second, and not because another variant is missing', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     const store = (sentAt: number) => {
       const fields: Fields = [
         ['cache-control', 'max-age=1'],
@@ -77,7 +78,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('serves beyond the bound while its group reports no change and the response is fresh', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     let renewedUntil = 0;
     const expiresAt = freshUntil(NOW, 60_000);
     const renewal = { renewedUntil: () => renewedUntil, expiresAt };
@@ -93,13 +94,13 @@ describe('the memory of an isolate', () => {
   });
 
   it('counts the bound from when the lookup was sent, so a reply that took as long is useless', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     tier.store('k', held([HOUR]), NOW + BOUND_MS);
     expect(tier.bytes).toBe(0);
   });
 
   it('leaves all responses except fresh ones to the shard', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     tier.store('k', held([['cache-control', 'max-age=2, stale-while-revalidate=60']]), NOW);
     expect(find(tier, NOW + 1_999)).not.toBeNull();
     expect(find(tier, NOW + 2_000)).toBeNull();
@@ -109,7 +110,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('keeps variants side by side, one of each', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     const inLanguage = (language: string, bytes: number) =>
       held([HOUR, ['vary', 'x-lang']], { request: [['x-lang', language]], bytes });
     for (const [language, bytes] of [
@@ -124,7 +125,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('computes the fields that depend on the client only if a response varies by them', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     let made = 0;
     const requestFrom = (forwardedFor: string) => ({
       ...get(['x-lang', 'de']),
@@ -157,7 +158,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('never exceeds its size', () => {
-    const tier = new MemoryTier(20_000);
+    const tier = new MemoryTier(20_000, new UrlStates());
     for (let i = 0; i < 200; i++) {
       tier.store(`k${i % 37}`, held([HOUR], { bytes: 100 + ((i * 977) % 9_000) }), NOW);
       expect(tier.bytes).toBeLessThanOrEqual(20_000);
@@ -167,7 +168,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('keeps a bounded number of variants under one key', () => {
-    const tier = new MemoryTier(10_000_000);
+    const tier = new MemoryTier(10_000_000, new UrlStates());
     for (let i = 0; i < 100; i++) {
       tier.store('k', held([HOUR, ['vary', 'x']], { request: [['x', String(i)]], bytes: 1_000 }), NOW);
     }
@@ -176,7 +177,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('forgets entries that were changed here, and ignores replies to earlier lookups', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     tier.store('k', held([HOUR]), NOW);
     tier.store('other', held([HOUR]), NOW);
     tier.invalidate('k', NOW + 10);
@@ -191,7 +192,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('after a purge of a scope, drops entries with its mark or without marks, and replies to earlier lookups', () => {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     const marked = (...marks: number[]) => ({
       ...held([HOUR]),
       renewal: { expiresAt: 0, renewedUntil: () => 0, marks },
@@ -206,7 +207,7 @@ describe('the memory of an isolate', () => {
   });
 
   it('keeps nothing with a size of 0', () => {
-    const tier = new MemoryTier(0);
+    const tier = new MemoryTier(0, new UrlStates());
     tier.store('k', held([HOUR]), NOW);
     expect(find(tier, NOW)).toBeNull();
   });
@@ -215,7 +216,7 @@ describe('the memory of an isolate', () => {
 describe('a copy within stale-while-revalidate', () => {
   const STALE_AT = NOW + 60_000;
   function tierWith(renewedUntil: () => number) {
-    const tier = new MemoryTier(100_000);
+    const tier = new MemoryTier(100_000, new UrlStates());
     const renewal = { renewedUntil, expiresAt: STALE_AT, staleUntil: 0 };
     tier.store('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), renewal }, NOW);
     expect(find(tier, STALE_AT - 1)).not.toBeNull();

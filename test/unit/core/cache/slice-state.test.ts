@@ -1,14 +1,15 @@
 // What an isolate remembers about large files: running fills, a failing store, and how often it has stored parts.
 import { describe, expect, it } from 'vitest';
-import { PartLimiter } from '../../../../core/cache/part-limiter.ts';
-import { SliceFills } from '../../../../core/cache/slices/slice-fills.ts';
+import { UrlStates } from '../../../../core/cache/coalescing/url-state.ts';
+import { LargeFile } from '../../../../core/cache/slices/large-file.ts';
+import { SliceFill } from '../../../../core/cache/slices/slice-fill.ts';
 import { SliceState, STORE_RETRY_MS, StoreCircuit } from '../../../../core/cache/slices/slice-state.ts';
 
 describe('a fill', () => {
   const slice = { name: 'g/1', first: 1_000_000, last: 1_999_999 };
 
   it('gives only what has arrived, from either of its responses', () => {
-    const fill = new SliceFills().begin(slice, 1_500_000, 0);
+    const fill = new SliceFill(slice, 1_500_000, 0);
     const awaited = () => [1_000_002, 1_400_000, 1_500_003, 1_900_000].map((at) => fill.isAboutToHave(at));
     expect(awaited()).toEqual([false, false, true, false]);
     fill.appenderAt(1_500_000)(Uint8Array.of(5, 6, 7));
@@ -16,19 +17,65 @@ describe('a fill', () => {
     const held = [1_000_001, 1_000_002, 1_499_999, 1_500_001, 1_500_003].map((at) => fill.bytesFrom(at));
     expect(held).toEqual([Uint8Array.of(2), undefined, undefined, Uint8Array.of(6, 7), undefined]);
     expect(awaited()).toEqual([true, false, true, false]);
-    fill.free();
+    fill.detach();
     expect(fill.bytesFrom(1_000_001)).toBeUndefined();
   });
 
-  it('is joined until it stops, or its request has been cancelled', () => {
-    const fills = new SliceFills();
-    const fill = fills.begin(slice, slice.first, 0);
-    expect([fills.find(slice, 3_000), fills.find(slice, 5_000)]).toEqual([fill, undefined]);
-    fill.heartbeatAt = 4_000;
-    expect(fills.find(slice, 5_000)).toBe(fill);
-    fill.isStopped = true;
-    expect(fills.find(slice, 5_000)).toBeUndefined();
+  function fillsAt(...times: number[]) {
+    const file = new LargeFile(1_000);
+    const fills = times.map((at) => new SliceFill(slice, slice.first, at));
+    expect(fills.map((fill) => file.addFill(fill))).toEqual(times.map((_, i) => i > 0));
+    const found = (nowMs: number) => fills.indexOf(file.findFill(slice, slice.first, nowMs) as SliceFill);
+    return { file, fills, first: fills[0] as SliceFill, found };
+  }
+
+  it('is awaited until it is overdue or stops', () => {
+    const { first, found } = fillsAt(0);
+    expect([999, 1_000].map(found)).toEqual([0, -1]);
+    first.dueAt = 5_000;
+    expect([1_000, 5_999].map(found)).toEqual([0, 0]);
+    first.isStopped = true;
+    expect(found(5_999)).toBe(-1);
   });
+
+  it('that overtakes gets longer, and viewers take the bytes that come first', () => {
+    const { file, first, found } = fillsAt(0, 1_000);
+    expect([3_999, 4_000].map(found)).toEqual([1, -1]);
+    first.appenderAt(slice.first)(Uint8Array.of(1));
+    expect(found(4_000)).toBe(0);
+    expect([10_999, 11_000].map((at) => file.isInUse(at))).toEqual([true, false]);
+  });
+
+  it.each([
+    ['stored', -1, [false, false]],
+    ['unshared', 0, [false, true]],
+  ] as const)('that is %s ends the wait for others', (outcome, left, unshared) => {
+    const { file, fills, first, found } = fillsAt(0, 1_000);
+    first.appenderAt(slice.first)(Uint8Array.of(1));
+    file.endFills(slice, outcome);
+    expect([found(1_000), fills.map(({ isUnshared }) => isUnshared)]).toEqual([left, unshared]);
+  });
+});
+
+it('remembers a changed file through a crawl, but not any number of them', () => {
+  const urls = new UrlStates();
+  urls.openFile('changed', 0).recordChange('a', 0, 0);
+  urls.openFile('unchanged', 0);
+  for (let i = 0; i < 5_000; i++) urls.open(`${i}`, 0);
+  expect(['changed', 'unchanged'].filter((key) => urls.peek(key))).toEqual(['changed']);
+  const keys = Array.from({ length: 5_000 }, (_, i) => `file ${i}`);
+  for (const key of keys) urls.openFile(key, 0).recordChange('a', 0, 0);
+  expect(keys.filter((key) => urls.peek(key)).length).toBeLessThan(4_010);
+});
+
+it('takes a large body for popular if few others came since its last hit', () => {
+  const urls = new UrlStates();
+  const hit = (key: string) => urls.countLargeHit(urls.open(key, 0));
+  expect(hit('a')).toBe(false);
+  for (let i = 0; i < 200; i++) hit('b');
+  expect(hit('a')).toBe(true);
+  for (let i = 0; i < 200; i++) hit(`${i}`);
+  expect(hit('a')).toBe(false);
 });
 
 it('tries a store that has failed twice in a row with one call now and then, until one succeeds', () => {
@@ -52,9 +99,9 @@ it.each([
 );
 
 it('stores a few parts of each file a minute, and as many again that are requested repeatedly', () => {
-  const parts = new PartLimiter();
+  const urls = new UrlStates();
   const admitted = (key: string, nowMs: number) =>
-    [...'abcdefgh'].filter((range) => parts.tryAcquire(key, range, nowMs)).length;
+    [...'abcdefgh'].filter((range) => urls.openFile(key, nowMs).admitPart(range, nowMs)).length;
   expect([0, 1, 59_999].map((at) => admitted('/a', at))).toEqual([3, 3, 0]);
   expect([admitted('/b', 0), admitted('/a', 60_000)]).toEqual([3, 6]);
 });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { withFallback } from '../../../../core/cache/fallback.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
-import { PASS_THROUGH_MS, UnstableFiles } from '../../../../core/cache/slices/unstable-files.ts';
+import { LargeFile, PASS_THROUGH_MS } from '../../../../core/cache/slices/large-file.ts';
 import { decodeStored, encodeStored } from '../../../../core/cache/stored-response.ts';
 import { evaluateHeadResponse } from '../../../../core/cache/storing/head-update.ts';
 import { tagsToOffer } from '../../../../core/cache/storing/offer-variants.ts';
@@ -196,17 +196,13 @@ describe('a slice of a head that was fetched for a known client', () => {
 
 describe('a file whose slices do not fit its head', () => {
   it('passes through for ten minutes after the second time in a minute', () => {
-    const files = new UnstableFiles();
-    expect([files.recordChange('k', 'a', 0, 10), files.has('k', 10)]).toEqual([false, false]);
-    expect([files.recordChange('k', 'b', 20, 30), files.recordChange('k', 'c', 40, 50)]).toEqual([
+    const file = new LargeFile(0);
+    expect([file.recordChange('a', 0, 10), file.isUnstable(10)]).toEqual([false, false]);
+    expect([file.recordChange('b', 20, 30), file.recordChange('c', 40, 50)]).toEqual([true, false]);
+    expect([file.isUnstable(29 + PASS_THROUGH_MS), file.isUnstable(30 + PASS_THROUGH_MS)]).toEqual([
       true,
       false,
     ]);
-    expect([files.has('k', 29 + PASS_THROUGH_MS), files.has('k', 30 + PASS_THROUGH_MS)]).toEqual([
-      true,
-      false,
-    ]);
-    expect(files.has('other', 50)).toBe(false);
   });
 
   it.each([
@@ -214,9 +210,9 @@ describe('a file whose slices do not fit its head', () => {
     ['a head from before the first time', 'b', 9, 30],
     ['a change a minute later', 'b', 20, 60_010],
   ])('is still sliced after %s', (_, generation, requestedAt, nowMs) => {
-    const files = new UnstableFiles();
-    files.recordChange('k', 'a', 0, 10);
-    expect([files.recordChange('k', generation, requestedAt, nowMs), files.has('k', nowMs)]).toEqual([
+    const file = new LargeFile(0);
+    file.recordChange('a', 0, 10);
+    expect([file.recordChange(generation, requestedAt, nowMs), file.isUnstable(nowMs)]).toEqual([
       false,
       false,
     ]);

@@ -12,6 +12,8 @@ const BODY_BYTES_MAX = 2 * 1024 * 1024;
 /** The memory tier can hold at least this many bodies. */
 const BODIES_MIN = 16;
 const IDLE_TIMEOUT_MS = 10_000;
+const READING = 'reading the body';
+const READING_MS = 15_000;
 
 /** The longest body that is worth keeping in the memory tier. */
 export function heldBytesMax({ bytesMax }: { readonly bytesMax: number }): number {
@@ -59,15 +61,17 @@ export async function withBodyInMemory(
   const { body, bodyBytes, span } = hit;
   if (!(body instanceof ReadableStream) || span !== null) return hit;
   const mayBeKept = isOnlyChoice && ageMs !== null && (copy?.freshMs ?? 0) > 0;
-  if (!mayBeKept || bodyBytes > heldBytesMax(snapshot.config.l1) || !edge.popularBodies.claim(key))
-    return hit;
+  if (!mayBeKept || bodyBytes > heldBytesMax(snapshot.config.l1)) return hit;
+  // Buffering delays this response, and a body that is requested once would only evict others.
+  const url = edge.urls.open(key, edge.now());
+  if (!edge.urls.countLargeHit(url) || !url.claim(READING, READING_MS, edge.now())) return hit;
   try {
     const memory = edge.loans.reserve(bodyBytes);
     if (memory === null) return hit;
     const bytes = await holdMemory(memory, () => readFully(body, bodyBytes));
     return bytes && { ...hit, body: bytes };
   } finally {
-    edge.popularBodies.done(key);
+    url.release(READING);
   }
 }
 

@@ -187,7 +187,7 @@ function whyNotSliced(
   const refusal = slicingRefusal(exchange, bytes, route.cache.maxSlicedBytes);
   if (refusal !== null) return refusal;
   if (sliceBindingsOf(edge.env) === null) return 'slices-unavailable';
-  return edge.unstableFiles.has(keyedUrl.key, edge.now()) ? 'unstable-etag' : null;
+  return edge.urls.peek(keyedUrl.key)?.file?.isUnstable(edge.now()) ? 'unstable-etag' : null;
 }
 
 function mayStorePart(
@@ -197,7 +197,7 @@ function mayStorePart(
 ): boolean {
   const fits = (declaredRangeBytes(response) ?? Infinity) <= route.cache.maxObjectBytes;
   const range = fieldValue(response.fields, 'content-range') ?? '';
-  return fits && lease !== null && edge.parts.tryAcquire(key, range, edge.now());
+  return fits && lease !== null && edge.urls.openFile(key, edge.now()).admitPart(range, edge.now());
 }
 
 /** Records what the response shows about sharing. Returns true if that is news. */

@@ -1,21 +1,21 @@
-// The slices that an isolate is fetching. Each is buffered until it is stored, so that all its viewers get the bytes as
+// A slice that an isolate is fetching. It is buffered until it is stored, so that all its viewers get the bytes as
 // they arrive, and a slow viewer holds up neither the origin nor the others.
 
 import { rangeBytes } from '../../http/caching/ranges.ts';
-import { free } from '../coalescing/segments.ts';
 import type { Slice } from '../storing/slices.ts';
 
-/** The runtime can cancel the request that fetches a slice without running `finally`. */
-const HEARTBEAT_TIMEOUT_MS = 4_000;
 /** Bytes this close to those that are arriving come sooner than the response to another request. */
 const NEAR_BYTES = 65_536;
 
 /** Offsets are those of the file. */
 export class SliceFill {
   readonly slice: Slice;
-  heartbeatAt: number;
+  /** Since when its next bytes have been due. */
+  dueAt: number;
   /** No further bytes will arrive. */
   isStopped = false;
+  /** The origin has sent nothing that may be shared, so each viewer that waited asks by itself. */
+  isUnshared = false;
   #bytes: Uint8Array | null = null;
   /** What has arrived, by origin response. `end` is exclusive. */
   #spans: { readonly first: number; end: number }[];
@@ -23,7 +23,7 @@ export class SliceFill {
   /** `first`: the first byte that will arrive. */
   constructor(slice: Slice, first: number, nowMs: number) {
     this.slice = slice;
-    this.heartbeatAt = nowMs;
+    this.dueAt = nowMs;
     this.#spans = [{ first, end: first }];
   }
 
@@ -53,31 +53,11 @@ export class SliceFill {
     return this.#spans.some(({ end }) => end <= at && at < end + NEAR_BYTES);
   }
 
-  isAlive(nowMs: number): boolean {
-    return !this.isStopped && nowMs - this.heartbeatAt < HEARTBEAT_TIMEOUT_MS;
-  }
-
-  /** Viewers that lag behind go on from the store. */
-  free(): void {
-    if (this.#bytes !== null) free(this.#bytes);
+  /** Gives up the buffer. Viewers that lag behind go on from the store. */
+  detach(): Uint8Array {
+    const { whole } = this;
     this.#bytes = null;
     this.#spans = [];
-  }
-}
-
-export class SliceFills {
-  readonly #fills = new Map<string, SliceFill>();
-
-  find({ name }: Slice, nowMs: number): SliceFill | undefined {
-    const fill = this.#fills.get(name);
-    return fill?.isAlive(nowMs) ? fill : undefined;
-  }
-
-  /** O(fills). */
-  begin(slice: Slice, first: number, nowMs: number): SliceFill {
-    for (const [name, other] of this.#fills) if (!other.isAlive(nowMs)) this.#fills.delete(name);
-    const fill = new SliceFill(slice, first, nowMs);
-    this.#fills.set(slice.name, fill);
-    return fill;
+    return whole;
   }
 }
