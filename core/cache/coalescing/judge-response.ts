@@ -16,6 +16,8 @@ const REASONS_OF_THE_REQUEST = new Set([
   'error-to-odd-request',
 ]);
 
+const RECENT_MS = 10_000;
+
 export interface Judgement extends Evidence {
   readonly outcome: Verdict['outcome'];
 }
@@ -34,20 +36,17 @@ export function judgeResponse(
   if (refusal === null) return { outcome: 'shared', vary };
   if (REASONS_OF_THE_REQUEST.has(refusal) || status === 416) return null;
   if (status === 304 && !forbidsSharing(exchange, policy)) {
-    // A 304 does not show all that keeps a response from being stored, so it overrules nothing.
+    // A 304 does not show all that keeps a response from being stored, so it overrules no recent verdict.
     const full = decideStorable({ ...exchange, response: { status: 200, fields } }, policy);
     const isFresh = full.type === 'storable' && full.stored.freshUntilAt > exchange.receivedAt;
-    return isFresh && verdict === undefined ? { outcome: 'shared', vary } : null;
+    return isFresh && exchange.receivedAt - (verdict?.at ?? 0) >= RECENT_MS
+      ? { outcome: 'shared', vary }
+      : null;
   }
   if (status >= 500) return { outcome: 'failed', vary };
-  const isUnexpected =
-    cached?.isSibling === false &&
-    !isRedirect(exchange.response) &&
-    clientKindOf(exchange.request) !== SIGNED_IN;
-  const isRefused = status >= 400 && status !== 404 && status !== 410;
-  return {
-    outcome: status === 429 ? 'failed' : 'uncacheable',
-    vary,
-    mayConcernOneClient: isUnexpected || isRefused,
-  };
+  // Origins turn single clients away, such as bots, but seldom by a redirect or a 404.
+  const releasesWaiters = isRedirect(exchange.response) || status === 404 || status === 410;
+  const isUnexpected = cached?.isSibling === false && clientKindOf(exchange.request) !== SIGNED_IN;
+  const mayConcernOneClient = releasesWaiters || isUnexpected || status >= 400;
+  return { outcome: status === 429 ? 'failed' : 'uncacheable', vary, mayConcernOneClient, releasesWaiters };
 }

@@ -21,7 +21,7 @@ export interface VerdictStorage {
   write(text: string): void;
 }
 
-const isWorthSaving = ({ outcome, client }: Verdict) => outcome === 'uncacheable' && client === undefined;
+const isWorthSaving = ({ outcome }: Verdict) => outcome === 'uncacheable';
 
 export class VerdictTable {
   readonly #storage: VerdictStorage;
@@ -45,7 +45,12 @@ export class VerdictTable {
     const spentUntil = Math.max(saved.spentUntil, nowMs - BURST * SAVE_EVERY_MS) + SAVE_EVERY_MS;
     if (current === undefined || spentUntil > nowMs) return;
     const last = saved.verdicts.find(([other, one]) => other === hash && isAlike(one))?.[1];
-    if (isWorthSaving(current) ? last && current.at - last.at < SAVE_EVERY_MS : !last) return;
+    if (
+      isWorthSaving(current)
+        ? last && last.client === current.client && current.at - last.at < SAVE_EVERY_MS
+        : !last
+    )
+      return;
     const all = [...this.#byUrl].flatMap(([url, list]) =>
       list.filter(isWorthSaving).map((one) => [url, one] as const),
     );

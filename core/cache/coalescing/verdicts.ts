@@ -41,6 +41,8 @@ export interface Verdict {
   readonly variant: number;
   /** Set while only this client has had that outcome, so that one blocked bot sends no crowd to the origin. */
   readonly client?: number | undefined;
+  /** With `client`: the requests that were waiting at the time go to the origin all the same. */
+  readonly releasesWaiters?: boolean | undefined;
   readonly at: number;
 }
 
@@ -53,16 +55,16 @@ export function verdictOn(
   request: SharingRequest,
   outcome: Verdict['outcome'],
   at: number,
-  { vary: names = [], mayConcernOneClient = false }: Evidence = {},
+  { vary: names = [], mayConcernOneClient = false, releasesWaiters }: Evidence = {},
 ): Verdict {
   const { kind } = request;
   const selects = (name: string) => name !== 'accept-encoding' && !OF_THE_CLIENT.includes(name);
   const vary = kind === SIGNED_IN ? [] : [...new Set(names)].filter(selects).sort();
   const client = mayConcernOneClient ? clientOf(request) : undefined;
-  return { outcome, kind, vary, variant: variantOf(request, vary), client, at };
+  return { outcome, kind, vary, variant: variantOf(request, vary), client, releasesWaiters, at };
 }
 
-export interface Evidence {
+export interface Evidence extends Pick<Verdict, 'releasesWaiters'> {
   readonly vary?: readonly string[];
   readonly mayConcernOneClient?: boolean;
 }
@@ -83,16 +85,22 @@ export function verdictFor(
   verdicts: readonly Verdict[],
   request: SharingRequest,
   nowMs: number,
+  arrivedAt = Infinity,
 ): Verdict | undefined {
   const own = verdicts.find(
     (verdict) =>
       isLive(verdict, nowMs) &&
       (verdict.outcome === 'shared' ? request.kind <= verdict.kind : request.kind >= verdict.kind) &&
       verdict.variant === variantOf(request, verdict.vary) &&
-      (verdict.client === undefined || verdict.client === clientOf(request)),
+      (verdict.client === undefined ||
+        verdict.client === clientOf(request) ||
+        (verdict.releasesWaiters && arrivedAt <= verdict.at)),
   );
   return (
-    own ?? (request.form === 'head' ? verdictFor(verdicts, { ...request, form: 'full' }, nowMs) : undefined)
+    own ??
+    (request.form === 'head'
+      ? verdictFor(verdicts, { ...request, form: 'full' }, nowMs, arrivedAt)
+      : undefined)
   );
 }
 
@@ -109,6 +117,7 @@ function variantOf({ form, keyParts, fallback, isAlias, fields }: SharingRequest
   return hashKey(JSON.stringify([form, keyParts, fallback, isAlias, selectingFields(vary, fields)]));
 }
 
+/** Only 16 bits, because the hash is saved and must not help to guess a password. */
 function clientOf({ fields }: SharingRequest): number {
-  return hashKey(JSON.stringify(OF_THE_CLIENT.map((name) => fieldValue(fields, name))));
+  return hashKey(JSON.stringify(OF_THE_CLIENT.map((name) => fieldValue(fields, name)))) & 0xffff;
 }

@@ -318,7 +318,7 @@ function isWorthWaitingHere(waiter: Waiter, nowMs: number): boolean {
 
 /** True if the request neither waits for another's fetch, nor lets others wait for its own. */
 function isFutile(waiter: Waiter, nowMs: number): boolean {
-  const verdict = verdictFor(waiter.url.verdicts, waiter.request, nowMs);
+  const verdict = verdictFor(waiter.url.verdicts, waiter.request, nowMs, waiter.arrivedAt);
   if (isUnshared(verdict)) waiter.outcome = verdict.outcome;
   else if (nowMs - waiter.arrivedAt >= WAIT_MAX * waiter.urls.patienceMs) waiter.outcome = 'timed-out';
   else return !waiter.mayWait || waiter.missedHere >= FETCHES_MAX;

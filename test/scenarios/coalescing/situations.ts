@@ -83,13 +83,15 @@ const CROWDS: Scenario[] = [
       limits: { fetches: 1, waitMs: RENDER_MS },
     }),
   ),
-  {
-    name: 'a crowd after a bot has been refused',
-    origin: ({ headers }) =>
-      headers['user-agent'] === 'bot' ? { status: 403, headers: {}, content: 'no', takesMs: 50 } : page(),
-    visits: [one(() => ({ headers: { 'user-agent': 'bot' } }), -4_000), ...crowd(6, anonymous)],
-    limits: { fetches: 1, waitMs: RENDER_MS },
-  },
+  ...[302, 403, 404].map(
+    (status): Scenario => ({
+      name: `a crowd after a bot has got a ${status}`,
+      origin: ({ headers }) =>
+        headers['user-agent'] === 'bot' ? { status, headers: {}, content: 'no', takesMs: 50 } : page(),
+      visits: [one(() => ({ headers: { 'user-agent': 'bot' } }), -4_000), ...crowd(6, anonymous)],
+      limits: { fetches: 1, waitMs: RENDER_MS },
+    }),
+  ),
   {
     name: 'a crowd behind two signed-in users with 20 s pages',
     origin: (request) => (isSignedIn(request) ? personal(request, 20_000, BY_COOKIE) : page(50, BY_COOKIE)),
@@ -120,14 +122,14 @@ const UNSHARED: Scenario[] = [
   {
     name: 'known to redirect',
     origin: redirect,
-    visits: [aMinuteAgo(anonymous), ...crowd(6, anonymous)],
+    visits: [one(anonymous, -90_000, { isElsewhere: true }), aMinuteAgo(anonymous), ...crowd(6, anonymous)],
     limits: { fetches: 6, waitMs: RENDER_MS },
   },
   {
     name: 'known to redirect, beside a stored variant',
     origin: (request) =>
       isGerman(request) ? redirect(request, RENDER_MS, BY_LANGUAGE) : page(50, BY_LANGUAGE),
-    visits: [one(english, -62_000), aMinuteAgo(german), ...crowd(6, german)],
+    visits: [one(english, -62_000), aMinuteAgo(german), aMinuteAgo(german), ...crowd(6, german)],
     limits: { fetches: 6, waitMs: RENDER_MS },
   },
   {
