@@ -53,6 +53,10 @@ export const backendTestSchema = z
         "Whether Cloudflare's cache responded instead of the backend. `or-static-asset`: a bound Worker's " +
           'hit that may be either. `unknown`: a request failed.',
       ),
+    compressesOnlyWithoutVia: z
+      .boolean()
+      .optional()
+      .describe('Whether the header `Via` keeps the backend from compressing its page.'),
     authCache: z
       .string()
       .nullable()

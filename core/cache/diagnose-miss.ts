@@ -1,8 +1,10 @@
 // Decides why a response from an origin will not be a cache hit next time, and finds the header that is to blame. An
 // ordinary miss, whose response is stored and fresh, has no reason, unless a setting would have avoided it.
+
 import { limitedTo } from '../http/caching/cache-control.ts';
 import { responseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
+import { sessionCookieOf } from '../http/session-cookies.ts';
 import { explicitLifetimeMs } from './freshness.ts';
 import { isNotCachedReason, type NotCachedReason } from './not-cached-reasons.ts';
 import type { CachePolicy } from './policy.ts';
@@ -30,7 +32,7 @@ export interface MissSeen {
 const HEADER_CHARACTERS_MAX = 200;
 /** Mailings and advertising networks add these to links, often with another value for each click. */
 const CAMPAIGN_PARAMETER =
-  /[?&](?:utm_[a-z]+|gclid|gbraid|wbraid|dclid|fbclid|msclkid|ttclid|srsltid|mc_[ce]id)=/;
+  /[?&](?:utm_[a-z]+|gad_[a-z]+|gclid|gbraid|wbraid|dclid|fbclid|msclkid|ttclid|srsltid|mc_[ce]id)=/;
 
 /** O(fields). */
 export function diagnoseMiss(seen: MissSeen, policy: CachePolicy): MissDiagnosis | null {
@@ -108,6 +110,8 @@ function headerOf(
         'cookie',
         fieldLines(request.fields, 'cookie').flatMap((line) => line.split(';')),
       );
+    case 'session':
+      return `cookie: ${sessionCookieOf(request.fields, policy.sessionCookies)}=…`;
     case 'authorization':
       // An identity from `forwardAuth` has this reason too.
       return fieldValue(request.fields, 'authorization') === undefined ? null : 'authorization: …';

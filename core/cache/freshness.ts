@@ -2,7 +2,7 @@
 // from the route's settings, otherwise by a heuristic (§4.2.2).
 import { directiveSeconds, hasDirective } from '../http/caching/cache-control.ts';
 import type { ResponseControl } from '../http/caching/targeted-control.ts';
-import { type Fields, fieldLines } from '../http/fields.ts';
+import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
 import { parseHttpDate } from '../http/http-date.ts';
 import type { CachePolicy } from './policy.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
@@ -49,6 +49,8 @@ export function lifetimeOf(input: LifetimeInput, policy: CachePolicy): Lifetime 
 
 const HEURISTIC_RATIO = 0.1;
 const HEURISTIC_MS_MAX = 86_400_000;
+/** After a deployment, an old page refers to files that are gone. */
+const HEURISTIC_HTML_MS_MAX = 60_000;
 
 /**
  * RFC 9111 §4.2.2: "a heuristic expiration value … no more than some fraction of the interval since" Last-Modified,
@@ -59,7 +61,11 @@ function heuristicLifetimeMs({ status, fields, control, dateAt, receivedAt }: Li
   if (!HEURISTICALLY_CACHEABLE.has(status) && !hasDirective(control.control, 'public')) return null;
   const modifiedAt = lastModifiedAt(fields, receivedAt);
   if (modifiedAt === null || modifiedAt > dateAt) return null;
-  return Math.min(HEURISTIC_MS_MAX, Math.floor((dateAt - modifiedAt) * HEURISTIC_RATIO));
+  const isHtml = /^(?:text\/|application\/x)html/i.test(fieldValue(fields, 'content-type') ?? '');
+  return Math.min(
+    isHtml ? HEURISTIC_HTML_MS_MAX : HEURISTIC_MS_MAX,
+    Math.floor((dateAt - modifiedAt) * HEURISTIC_RATIO),
+  );
 }
 
 /** In ms, at least 0; null if the response states no lifetime. */

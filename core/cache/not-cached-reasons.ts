@@ -33,6 +33,14 @@ const ADVICE = {
     'The request had cookies, and the origin did not state that the response is for everyone.',
     `List the cookies that the origin needs in \`request.keepCookies\`, or those that it ignores in \`request.removeCookies\`. ${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
   ],
+  session: [
+    'The request had a cookie in `cache.sessionCookies`.',
+    'Nothing to do for signed-in users. If all visitors have it, start sessions later, or list only the login cookie.',
+  ],
+  'unknown-session': [
+    'The response began a session whose cookie the configuration does not know, so its user may get anonymous pages.',
+    'Set `cache.sessionCookies` to `["@common", "NAME"]`, with the name of that cookie.',
+  ],
   credentials: [
     'The request had an API key, a token or a URL signature.',
     `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`, or set \`cache.shareWithCredentials\`.`,

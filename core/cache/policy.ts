@@ -13,6 +13,7 @@ export interface CachePolicy {
   /** Bounds on a TTL, counted from the response's arrival (ttl-bounds.ts). undefined = none. */
   readonly minTtlSeconds?: number | undefined;
   readonly maxTtlSeconds?: number | undefined;
+  readonly sessionCookies?: readonly string[] | undefined;
   /** The route's TTLs apply to requests with any cookies, too. Default false. */
   readonly shareWithCookies?: boolean | undefined;
   /** The route's TTLs apply to requests with credentials (request-credentials.ts), too. Default false. */

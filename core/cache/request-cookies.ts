@@ -23,8 +23,6 @@ export function withoutUnkeyedCookies(fields: Fields, keyParts: SelectingFields)
   return keyed.length === 0 ? others : [...others, ['cookie', keyed.join(';').trim()]];
 }
 
-export const cookieNamesOf = (fields: Fields): string[] => cookiesOf(fields).map(nameOf);
-
 function cookiesOf(fields: Fields): string[] {
   return fieldLines(fields, 'cookie')
     .flatMap((line) => line.split(';'))

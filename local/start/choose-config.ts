@@ -16,8 +16,8 @@ export function chooseFile({ origins, config }: StartOptions, folder: string): I
 
 /** The state directory must be locked. */
 export function configOfOrigins(origins: Origins, stateFolder: string): InitialConfig {
-  const configOf = (flags: Origins, id: string | number, detectMissing = false) =>
-    ({ type: 'origins', text: JSON.stringify(originsConfig(flags, `site-${id}`, detectMissing)) }) as const;
+  const configOf = (flags: Origins, id: string | number, isAsReleased = true) =>
+    ({ type: 'origins', text: JSON.stringify(originsConfig(flags, `site-${id}`, isAsReleased)) }) as const;
   const sorted = { ...origins, urls: origins.urls.toSorted() };
   // What release 0.3.0 made of the same command stays: replacing it would change the Host, empty the cache and undo
   // changes made through the API.
@@ -33,6 +33,6 @@ export function configOfOrigins(origins: Origins, stateFolder: string): InitialC
   const digest = documentDigest(configOf(sorted, '').text);
   if (!known.includes(digest)) appendFileSync(file, `\n${digest}`);
   const id = known.includes(digest) ? known.indexOf(digest) : known.length;
-  // What release 0.4.0 made of the command stays too, without `detectMissing`.
-  return configOf(origins, id, !isMarked(configOf(origins, id), stateFolder));
+  // What release 0.4.0 made of the command stays too.
+  return configOf(origins, id, isMarked(configOf(origins, id), stateFolder));
 }

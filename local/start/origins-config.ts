@@ -41,10 +41,11 @@ export function originsOf({ origin, hostHeader, passHost, ttl }: OriginFlags): O
   throw new StartError('--ttl, --pass-host, --no-pass-host and --host-header need --origin');
 }
 
+/** `isAsReleased` leaves out what releases up to 0.4.0 did not write. */
 export function originsConfig(
   { urls, hostHeader, passHost, ttlSeconds }: Origins,
   routeId: string,
-  detectMissing = true,
+  isAsReleased = false,
 ): ConfigDocument {
   // An application compares Host with Origin, and builds links from it. A name, even one under .localhost, may select
   // a virtual host, which would not know the visitor's.
@@ -78,7 +79,7 @@ export function originsConfig(
           path: '/',
           timeoutMs: 5_000,
           expect: { status: ['200-499'] },
-          ...(detectMissing && { detectMissing }),
+          ...(!isAsReleased && { detectMissing: true }),
         },
       },
     },
@@ -86,7 +87,11 @@ export function originsConfig(
       {
         id: routeId,
         pool: 'web',
-        cache: { enabled: true, ...(ttlSeconds !== undefined && { defaultTtlSeconds: ttlSeconds }) },
+        cache: {
+          enabled: true,
+          ...(ttlSeconds !== undefined && { defaultTtlSeconds: ttlSeconds }),
+          ...(!isAsReleased && { sessionCookies: ['@common'] }),
+        },
       },
     ],
   };

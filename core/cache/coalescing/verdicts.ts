@@ -1,25 +1,20 @@
 // Hit-for-miss: remembers whether the responses of a URL are shared, by variant and kind of client, so that nobody waits
 // for a fetch that cannot serve them. Isolates and the shard's primary keep such lists, and exchange entries with their
 // lookups. A verdict never decides who may get a response: a wrong one only costs a wait or a fetch.
+
 import { type SelectingFields, selectingFields } from '../../http/caching/vary.ts';
 import { type Fields, fieldValue } from '../../http/fields.ts';
+import { ONLY_COMMON, sessionCookieOf } from '../../http/session-cookies.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
-import { cookieNamesOf } from '../request-cookies.ts';
 import { credentialsOf } from '../request-credentials.ts';
 import type { IdentifiedRequest } from '../request-identity.ts';
 
 /** The kinds of client, from the least to the most likely to get a personal response. */
 export const [ANONYMOUS, WITH_COOKIES, SIGNED_IN] = [0, 1, 2];
 
-const SESSION_COOKIE = /sess|sid$|auth|token|jwt|log(?:ged)?.?in|user|member|identity|aspnetcore\.cookies/i;
-/** Analytics scripts and forms give these to every visitor. */
-const HARMLESS_COOKIE = /^(?:_hj|_uet|__stripe|ajs_|sbjs_|ai_|intercom-)|[cx]srf|consent/i;
-
 export function clientKindOf({ fields, credentials = credentialsOf(fields) }: IdentifiedRequest): number {
-  const names = cookieNamesOf(fields);
-  const hasSession = names.some((name) => SESSION_COOKIE.test(name) && !HARMLESS_COOKIE.test(name));
-  if (hasSession || credentials.headers.length > 0) return SIGNED_IN;
-  return names.length > 0 ? WITH_COOKIES : ANONYMOUS;
+  if (credentials.headers.length > 0 || sessionCookieOf(fields, ONLY_COMMON)) return SIGNED_IN;
+  return fieldValue(fields, 'cookie') ? WITH_COOKIES : ANONYMOUS;
 }
 
 /** What decides whether two requests for a URL can share a fetch. */

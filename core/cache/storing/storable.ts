@@ -18,6 +18,7 @@ import { isEventStream } from '../../http/event-stream.ts';
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import { withoutHopByHop } from '../../http/hop-by-hop.ts';
 import { formatHttpDate } from '../../http/http-date.ts';
+import { sessionCookieOf } from '../../http/session-cookies.ts';
 import { isFromPlatformCache } from '../../origins/platform-cache.ts';
 import { type BypassReason, bypassReason, type CacheableRequest, isRangeRequest } from '../bypass.ts';
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
@@ -118,6 +119,11 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy, variesBy
   if (response.status >= 400 && isUnusual(request.fields)) return notStored('error-to-odd-request');
 
   if (request.isAlias && isRedirect(response)) return notStored('redirect');
+
+  // A file that looks like an asset may be a user's upload.
+  const isPublic = () =>
+    hasDirective(responseControl(response.fields, policy.targetedFields).control, 'public');
+  if (sessionCookieOf(request.fields, policy.sessionCookies) && !isPublic()) return notStored('cookie');
 
   const identity = identityOf(request, [...keyParts, ...vary]);
   const part = response.status === 206 && isRangeRequest(request) ? partOf(response.fields) : null;

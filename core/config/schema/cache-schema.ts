@@ -2,6 +2,12 @@
 
 import * as z from 'zod';
 import { isToken } from '../../http/field-syntax.ts';
+import {
+  ASSET_EXTENSIONS,
+  COMMON,
+  COMMON_SESSION_COOKIES,
+  NOT_SESSION_COOKIES,
+} from '../../http/session-cookies.ts';
 import { checkedString } from '../values/checked-string.ts';
 import * as rules from '../values/field-rules.ts';
 import { integer } from '../values/ranges.ts';
@@ -17,6 +23,8 @@ function ignoredVaryProblem(name: string): string | null {
     return 'cannot be ignored: a cached response already serves every client that accepts its coding';
   return isToken(name) && !name.includes('*') ? null : 'must be a header name, without wildcards';
 }
+
+const listed = (names: readonly string[]): string => names.map((name) => `\`${name}\``).join(', ');
 
 export const cacheSchema = z.strictObject({
   enabled: z.boolean().default(false).describe('Enables caching.'),
@@ -45,7 +53,7 @@ export const cacheSchema = z.strictObject({
     .default(true)
     .describe(
       'Without an explicit TTL, cache a response for a tenth of the time since its `Last-Modified`, at ' +
-        'most a day; errors for at most 5 s.',
+        'most a day; HTML for at most a minute, and errors for at most 5 s.',
     ),
   defaultTtlSeconds: seconds
     .default(0)
@@ -72,6 +80,19 @@ export const cacheSchema = z.strictObject({
     .describe(
       'Maximum TTL in seconds, counted from the arrival of a response. Also applies to responses ' +
         'that are already cached. Clients still get the `Cache-Control` of the origin.',
+    ),
+  sessionCookies: z
+    .array(
+      checkedString(
+        (name) => (name === COMMON ? null : rules.cookieNameProblem(name)),
+        'Cookie name, or `@common`. `*` matches any characters.',
+      ),
+    )
+    .max(100)
+    .optional()
+    .describe(
+      `Requests with one of these cookies bypass the cache, except for files that end in ${listed(ASSET_EXTENSIONS)}. ` +
+        `\`${COMMON}\` stands for ${listed(COMMON_SESSION_COOKIES)} in any case, but not ${listed(NOT_SESSION_COOKIES)}.`,
     ),
   shareWithCookies: z
     .boolean()

@@ -6,7 +6,7 @@ import type { Path, ReportIssue } from '../values/refuse.ts';
 import { warnAboutParameterName } from './name-warnings.ts';
 
 /** `path` leads to the route. O(size of it × patterns). */
-export function warnAboutFilters({ request, cache }: Route, path: Path, warn: ReportIssue): void {
+export function warnAboutFilters({ request, cache, match }: Route, path: Path, warn: ReportIssue): void {
   const { removeCookies = [], keepCookies, removeQuery = [], removeHeaders } = request;
   const requestPath = [...path, 'request'];
   for (const [index, name] of removeQuery.entries())
@@ -26,6 +26,12 @@ export function warnAboutFilters({ request, cache }: Route, path: Path, warn: Re
       'is 0, so every request with a body gets 413: leave it out for no limit',
     );
   if (!cache.enabled) return;
+  // Such a route serves the pages of visitors who can sign in.
+  if (keepCookies?.length === 0 && match.cookies !== undefined && match.paths.length === 0)
+    warn(
+      [...requestPath, 'keepCookies'],
+      'hides CSRF cookies from the origin, which breaks forms: list them, or use `removeCookies`',
+    );
   const { cookies, query } = cache.key;
   const warnAboutKeyed = (field: string, ...keyPath: Path): void =>
     warn(

@@ -54,6 +54,7 @@ export const CACHE_REASONS: Terms<BypassReason> & Terms<string> = {
   'request-body': 'the request has a body',
   precondition: 'only the origin can evaluate If-Match and If-Unmodified-Since',
   upgrade: 'a WebSocket handshake',
+  session: 'the client has a session cookie',
   'ambiguous-path': 'servers disagree on what this path means',
   'shard-unavailable': 'the shard is unavailable',
   'unreadable-entry': 'the cached response cannot be read',

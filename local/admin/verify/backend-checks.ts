@@ -15,6 +15,9 @@ type Pool = NonNullable<VerifiedDeployment['pools']>[number];
 /** The first lookup of a new pool may take eight seconds. */
 const LOOKUP_PAUSES_MS = [250, 1_000, 2_000, 5_000];
 
+const VIA_WARNING =
+  '. Warning: it stops compressing for requests with Via; in nginx, set `gzip_proxied any; gzip_vary on;`';
+
 export function backendChecks(session: RunSession, { backends, pools = [] }: VerifiedDeployment): Check[] {
   const ofBackends = backends.flatMap((backend) =>
     checksOf(session, backend, pools.find(({ name }) => name === backend.pool)?.isAuth),
@@ -105,7 +108,7 @@ function checksOf(session: RunSession, backend: Backend, isAuth = false): Check[
       subject,
       remedy: 'check that it is running, and that a Worker can reach it: docs/cloudflare.md#origins',
       async run() {
-        const { responses, path } = await test();
+        const { responses, path, compressesOnlyWithoutVia } = await test();
         const failed = responses.find(({ status }) => status === null || status >= 500);
         if (failed) {
           const { accept, status, error } = failed;
@@ -114,7 +117,7 @@ function checksOf(session: RunSession, backend: Backend, isAuth = false): Check[
         }
         if (isUnhealthy)
           throw new Fault('it responds, but fails its health check', 'run `roundel health` to see why');
-        return `GET ${path}: ${responses.map((one) => `${one.status} for ${one.path ?? one.accept}`).join(', ')}`;
+        return `GET ${path}: ${responses.map((one) => `${one.status} for ${one.path ?? one.accept}`).join(', ')}${compressesOnlyWithoutVia ? VIA_WARNING : ''}`;
       },
     },
     {

@@ -19,16 +19,23 @@ const poolsOf = (url: string) => ({ app: { backends: [{ id: 'a', url }] } });
 
 /** A test keeps this equal to the guide. */
 export const firstRecipe = (origin: string): ConfigDocument => ({
-  pools: poolsOf(origin),
+  pools: { app: { ...poolsOf(origin).app, passHost: true } },
   routes: [
     {
       id: 'public',
-      match: { methods: ['GET', 'HEAD'], cookies: { session: null } },
       pool: 'app',
-      request: { keepCookies: [], removeQuery: ['utm_*', 'gclid', 'fbclid', 'msclkid'] },
-      cache: { enabled: true, defaultTtlSeconds: ROUTE_TTL_SECONDS, requestDirectives: false },
+      request: {
+        removeCookies: ['_ga*', '_gid', '_gcl_*', '_fbp', '_pk_*', '_hj*', '_uet*', '*consent', '*Consent'],
+        removeQuery: ['utm_*', '*clid', '*braid', 'gad_*', 'srsltid', 'mc_cid', 'mc_eid', '_gl'],
+      },
+      cache: {
+        enabled: true,
+        sessionCookies: ['@common'],
+        defaultTtlSeconds: ROUTE_TTL_SECONDS,
+        staleWhileRevalidateSeconds: 60,
+        requestDirectives: false,
+      },
     },
-    { id: 'personal', pool: 'app' },
   ],
 });
 

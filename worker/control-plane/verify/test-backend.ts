@@ -51,6 +51,16 @@ export async function testBackend(given: TestTarget, run: string): Promise<Backe
   if (page !== null && !hasFailed())
     results.push({ ...(await get(tested, host, page, 'text/html')), path: page });
   const responses = results.map(({ cache: _, fields: __, ...response }) => response);
+  const { status, fields } = results.at(-1) as Result;
+  const isCompressed = (headers: Fields) => fieldValue(headers, 'content-encoding') !== undefined;
+  // With its default `gzip_proxied off`, nginx compresses nothing for a request with Via.
+  const isSuspect =
+    status === 200 && !isCompressed(fields) && /html/.test(fieldValue(fields, 'content-type') ?? '');
+  const viaTest = isSuspect && {
+    compressesOnlyWithoutVia: isCompressed(
+      (await get(tested, host, page ?? path, 'text/html', 'via')).fields,
+    ),
+  };
   // By default Cloudflare caches by file extension, also a 404 (cache/how-to/configure-cache-status-code).
   const file = `${tested.backend.basePath}/roundel-verify-${run}.css`;
   for (let n = 0; n < 2 && !hasFailed(); n++) results.push(await get(tested, host, file, 'text/css'));
@@ -62,7 +72,7 @@ export async function testBackend(given: TestTarget, run: string): Promise<Backe
     ({ forwardAuth }) => forwardAuth?.pool === tested.pool.name,
   )?.forwardAuth;
   const authTest = auth && !hasFailed() && { authCache: await authCacheOf(given, host, auth.path) };
-  return { responses, path: path.replace(/\?.*/, ''), platformCache, ...authTest };
+  return { responses, path: path.replace(/\?.*/, ''), platformCache, ...viaTest, ...authTest };
 }
 
 /**
@@ -118,7 +128,13 @@ function destinationOf({ request, snapshot, pool, backend }: TestTarget) {
   return { path, page: isServed && path !== root ? root : null, host: named ?? new URL(request.url).host };
 }
 
-async function get(tested: TestTarget, host: string, target: string, accept: string): Promise<Result> {
+async function get(
+  tested: TestTarget,
+  host: string,
+  target: string,
+  accept: string,
+  without = '',
+): Promise<Result> {
   const { request, edge, snapshot, pool, backend } = tested;
   const outbound = fieldsToOrigin({
     fields: [
@@ -152,7 +168,7 @@ async function get(tested: TestTarget, host: string, target: string, accept: str
       backend,
       host: hostFor(pool, backend, host),
       target,
-      fields: outbound.fields,
+      fields: outbound.fields.filter(([name]) => name !== without),
       body: null,
       sentAt: edge.now(),
       signal: controller.signal,

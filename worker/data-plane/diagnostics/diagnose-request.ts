@@ -1,7 +1,9 @@
 // Tells telemetry what an operator needs to diagnose a request: its URL, why it failed, and why its response is not
 // cached. A body may break off or outgrow the cache after the request was counted, so those are reported separately.
+
 import type { RequestLine } from '../../../core/api/diagnostics.ts';
 import { diagnoseMiss, type MissSeen } from '../../../core/cache/diagnose-miss.ts';
+import { unknownSessionOf } from '../../../core/config/unknown-session.ts';
 import { urlNameOf } from '../../../core/metrics/url-name.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
 import { redactPathsIn } from '../../../core/text/redact-url.ts';
@@ -48,7 +50,14 @@ export function causeOfStatus(
 
 /** Notes why the response to a miss is not cached. `diagnoseRequest` counts it. */
 export function noteMiss(ctx: RequestContext, seen: Omit<MissSeen, 'request'>): void {
-  if (ctx.state.cache === 'method') return;
+  const { state, snapshot, route, method } = ctx;
+  const { status, fields } = seen.response;
+  // A sign-in is a form's submission, or the redirect after an identity provider's.
+  const name =
+    (method === 'POST' || status === 302 || status === 303) &&
+    unknownSessionOf(snapshot.config, route, fields);
+  if (name) state.notCached = { reason: 'unknown-session', header: `set-cookie: ${name.slice(0, 128)}=…` };
+  if (name || state.cache === 'method' || !route.cache.enabled) return;
   const request = { fields: ctx.fields, credentials: ctx.credentials, keyedUrl: urlOf(ctx.keyedUrl.key) };
   ctx.state.notCached = diagnoseMiss({ ...seen, request }, ctx.route.cache);
 }

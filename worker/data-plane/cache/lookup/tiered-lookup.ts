@@ -5,6 +5,7 @@
 import { bypassReason } from '../../../../core/cache/bypass.ts';
 import { isPattern } from '../../../../core/glob.ts';
 import { isForwardingHeader } from '../../../../core/http/forwarding/forward-fields.ts';
+import { isAssetPath, sessionCookieOf } from '../../../../core/http/session-cookies.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
 import { within } from '../../../../runtime/waiting.ts';
@@ -20,6 +21,7 @@ import { openChunks } from './open-chunks.ts';
 import { lookUpInShard } from './shard-lookup.ts';
 
 const OFF: CacheResult = { type: 'off' };
+const SESSION: CacheResult = { type: 'bypass', forward: 'bypass', reason: 'session' };
 
 /** Returns synchronously if the route does not cache, or on a hit in the isolate's memory. */
 export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheResult> {
@@ -40,18 +42,16 @@ export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheR
 }
 
 /** Returns the result for requests that the cache does not handle; null for all others. */
-export function bypassOf({
-  incoming,
-  method,
-  target,
-  ownFields,
-  isUpgrade,
-}: RequestContext): CacheResult | null {
+export function bypassOf(ctx: RequestContext): CacheResult | null {
+  const { incoming, method, target, ownFields, isUpgrade, route } = ctx;
   if (target.mayBeMisread) return { type: 'bypass', forward: 'bypass', reason: 'ambiguous-path' };
   const reason = isUpgrade
     ? 'upgrade'
     : bypassReason({ method, fields: ownFields, hasBody: hasBody(incoming) });
-  if (reason === null) return null;
+  if (reason === null)
+    return sessionCookieOf(ownFields, route.cache.sessionCookies) && !isAssetPath(target.path)
+      ? SESSION
+      : null;
   return reason === 'method'
     ? { type: 'bypass', forward: 'method', reason: null }
     : { type: 'bypass', forward: 'bypass', reason };

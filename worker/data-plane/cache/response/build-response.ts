@@ -136,10 +136,9 @@ export async function respondFromOrigin(
   const { response, receivedAt } = origin;
   ctx.state.isFallback = ctx.fallbackNameOf(origin.pool) !== null;
   const cacheStatus = forwardStatus(cached, origin, stored);
-  if (cached.type !== 'off') {
-    const notStored = stored.plan.type === 'none' ? stored.plan.reason : null;
-    noteMiss(ctx, { lookupReason: cached.reason, notStored, stored: ctx.state.stored, response });
-  }
+  const notStored = stored.plan.type === 'none' ? stored.plan.reason : null;
+  const lookupReason = cached.type === 'off' ? null : cached.reason;
+  noteMiss(ctx, { lookupReason, notStored, stored: ctx.state.stored, response });
   const fields = clientFields(ctx, response.fields, receivedAt, cacheStatus, origin);
   const request = { method: ctx.method, fields: ctx.ownFields };
   const notModified =

@@ -1,0 +1,60 @@
+// Recognizes the cookies by which applications tell their users apart, and the static assets that do not depend on them.
+import { isListed } from '../glob.ts';
+import { type Fields, fieldLines } from './fields.ts';
+
+/** Stands for the next list in `cache.sessionCookies`. No cookie can have this name. */
+export const COMMON = '@common';
+
+/** In any case. Besides sign-ins, these hold carts, previews, and messages for the next page. */
+export const COMMON_SESSION_COOKIES = (
+  '*sess* sid *.sid *_sid *auth* *token* *jwt* *login* *logged_in* *remember* user* *cart* *flash* messages ' +
+  '.aspnetcore.* __prerender_bypass dokuwiki ghost-members-* i_like_gitea wp-postpass_*'
+).split(' ');
+
+/** Forms, load balancers and scripts give these to every visitor. */
+export const NOT_SESSION_COOKIES =
+  '*csrf* *xsrf* *antiforgery* *callback-url *consent* __cf* __stripe* _hj* ai_* intercom-* sbjs_* wordpress_test_cookie'.split(
+    ' ',
+  );
+
+/** Documents and archives are left out, since applications often generate them for one user. */
+export const ASSET_EXTENSIONS =
+  'css js mjs map wasm png jpg jpeg gif webp avif svg ico woff woff2 ttf otf mp3 mp4 webm'.split(' ');
+
+export const isAssetPath = (path: string): boolean =>
+  ASSET_EXTENSIONS.includes(path.slice(path.lastIndexOf('.') + 1).toLowerCase());
+
+export function isSessionCookie(name: string, list: readonly string[]): boolean {
+  if (isListed(list, name)) return true;
+  const lower = name.toLowerCase();
+  return (
+    list.includes(COMMON) && isListed(COMMON_SESSION_COOKIES, lower) && !isListed(NOT_SESSION_COOKIES, lower)
+  );
+}
+
+/** The runtime joins Cookie lines with a comma. Some applications sign out by emptying the value. */
+const NAME_WITH_VALUE = /(?:^|[;,])[ \t]*([^\s;,=]+)=[^;]/g;
+
+/** The name of the request's first session cookie. */
+export function sessionCookieOf(fields: Fields, list: readonly string[] | undefined): string | undefined {
+  if (list === undefined) return undefined;
+  for (const line of fieldLines(fields, 'cookie'))
+    for (const [, name = ''] of line.matchAll(NAME_WITH_VALUE)) if (isSessionCookie(name, list)) return name;
+  return undefined;
+}
+
+export const ONLY_COMMON = [COMMON];
+
+/** The names of the cookies with which a response may begin a session: common ones, and those that scripts cannot read. */
+export function sessionsBegunBy(fields: Fields): string[] {
+  return fieldLines(fields, 'set-cookie').flatMap((line) => {
+    const name = /^([^\s;=]+)=[^;]/.exec(line)?.[1];
+    if (
+      name === undefined ||
+      /;\s*max-age=(?:0|-)/i.test(line) ||
+      isListed(NOT_SESSION_COOKIES, name.toLowerCase())
+    )
+      return [];
+    return /;\s*httponly/i.test(line) || isSessionCookie(name, ONLY_COMMON) ? [name] : [];
+  });
+}

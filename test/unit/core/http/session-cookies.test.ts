@@ -1,0 +1,47 @@
+// Which cookies count as sessions.
+import { expect, it } from 'vitest';
+import {
+  isAssetPath,
+  ONLY_COMMON,
+  sessionCookieOf,
+  sessionsBegunBy,
+} from '../../../../core/http/session-cookies.ts';
+
+const sessionIn = (cookie: string, list = ONLY_COMMON) => sessionCookieOf([['cookie', cookie]], list);
+
+it.each(
+  'sessionid PHPSESSID JSESSIONID SSESS1a laravel_session _shop_session connect.sid wordpress_logged_in_1a comment_author_1a woocommerce_items_in_cart __Secure-authjs.session-token .AspNetCore.Cookies'.split(
+    ' ',
+  ),
+)('%s is a common session cookie', (name) => {
+  expect([
+    sessionIn(`a=1; ${name}=1`),
+    sessionIn(`a=1, ${name}=1`),
+    sessionIn(`${name}=; a=${name}=1`),
+  ]).toEqual([name, name, undefined]);
+});
+
+it.each(
+  '_ga csrftoken XSRF-TOKEN authjs.csrf-token authjs.callback-url _hjSession_1 __stripe_sid theme'.split(' '),
+)('%s is one only if it is listed', (name) => {
+  expect([sessionIn(`${name}=1`), sessionIn(`session=1; ${name}=1`, [name])]).toEqual([undefined, name]);
+});
+
+it('an asset is known by the end of its path', () => {
+  expect(['/a.CSS', '/a.b/c.woff2', '/css', '/a.css/b', '/a.pdf', '/a.html'].filter(isAssetPath)).toEqual([
+    '/a.CSS',
+    '/a.b/c.woff2',
+  ]);
+});
+
+it('a session begins with a cookie that is common or HttpOnly, and is not being deleted', () => {
+  const lines = [
+    'sid=1',
+    'who=1; HttpOnly',
+    'theme=1',
+    '_csrf=1; HttpOnly',
+    'old=; HttpOnly',
+    'sid2=deleted; Max-Age=0; HttpOnly',
+  ];
+  expect(sessionsBegunBy(lines.map((line) => ['set-cookie', line]))).toEqual(['sid', 'who']);
+});
