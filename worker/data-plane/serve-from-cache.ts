@@ -55,7 +55,9 @@ async function firstOf(
   overtaken: Promise<CacheResult>,
   serve: (hit: CacheHit) => HandlerResult | Promise<HandlerResult>,
 ): Promise<HandlerResult> {
-  const first = await Promise.race([own.then(() => null), overtaken]);
+  const isGood = (result: HandlerResult) =>
+    result instanceof Response && result.status < 500 && result.status !== 429;
+  const first = await Promise.race([own.then((result) => (isGood(result) ? null : overtaken)), overtaken]);
   if (first?.type !== 'hit') {
     executionCtx.waitUntil(overtaken.then((late) => late.type === 'hit' && discard(late.body)));
     return own;

@@ -28,6 +28,7 @@ export class LocalFetch {
   leaseId: string | null = null;
   /** Only the response's tags will show whether a purge concerns it. */
   mayBePurged = false;
+  isOvertaking = false;
   /** It reflects every purge that the requests with a ticket up to this one must see. */
   servesUpTo: number;
   position: Position | null = null;

@@ -30,8 +30,6 @@ export interface Holder {
   readonly overtakeAt: number;
   /** When waiting requests get the stale response; Infinity if there is none that may be served. */
   readonly staleAt: number;
-  /** The variant has a stored response, so the next one will probably be shared too. */
-  readonly wasShared: boolean;
 }
 
 /** The requests of one variant and kind of client that wait. Their leader calls the shard for all. */

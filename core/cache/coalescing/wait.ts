@@ -55,8 +55,8 @@ export interface Waiter extends WaitingRequest {
   /** The last ticket when it sent its lookup, and the fetch that this is to confirm. */
   askedFor: number;
   confirming: LocalFetch | undefined;
-  /** Its own fetch, if it goes on waiting for the overdue one meanwhile. */
-  own: LocalFetch | null;
+  /** Set once it fetches. It may go on waiting for an overdue fetch meanwhile. */
+  fetching: { readonly fetch?: LocalFetch } | null;
   /** Why it goes to the origin, if it does. */
   outcome: WaitOutcome;
 }
@@ -89,6 +89,7 @@ export type WaitAction =
   | { readonly type: 'serve-stale'; readonly refreshes: boolean };
 
 const SLEEP = { type: 'sleep' } as const;
+const FETCH = { type: 'fetch' } as const;
 
 /** With `mayFollow`, the request joins a running flight without a lookup. */
 export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: number): Waiter {
@@ -106,7 +107,7 @@ export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: nu
     skips: undefined,
     askedFor: waiting.ticket,
     confirming: undefined,
-    own: null,
+    fetching: null,
     outcome: 'not-stored',
   };
   if (!mayFollow || !url.isBusy(nowMs)) return waiter;
@@ -119,11 +120,7 @@ export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: nu
 }
 
 export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitAction {
-  if (
-    waiter.own !== null &&
-    (event.type === 'ended' || !waiter.own.isAlive(nowMs) || waiter.own.response !== null)
-  )
-    return { type: 'fetch' };
+  if (event.type === 'ended' && waiter.fetching) return FETCH;
   if (event.type === 'ended' && waiter.flight !== null) waiter.flight.holder = null;
   if (event.type === 'notice') {
     const overdueAt = nowMs + waiter.urls.patienceMs;
@@ -132,11 +129,11 @@ export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitActio
       overdueAt,
       overtakeAt: Infinity,
       staleAt: Infinity,
-      wasShared: false,
     };
   }
   const action = (event.type === 'miss' ? onMiss(waiter, event, nowMs) : null) ?? poll(waiter, nowMs);
   if (action.type === 'sleep' || action.type === 'watch') waiter.url.polledAt = nowMs;
+  if (action.type === 'fetch') waiter.fetching = action;
   const { flight } = waiter;
   if (flight?.leader === waiter.ticket && action.type !== 'look-up' && action.type !== 'watch')
     flight.leader = 0;
@@ -149,11 +146,15 @@ export function endFlight({ flight }: Waiter): void {
 }
 
 function poll(waiter: Waiter, nowMs: number): WaitAction {
+  if (waiter.fetching?.fetch?.response) return FETCH;
   const { fetches, ready } = candidatesOf(waiter, nowMs);
   const fetch = ready.find((one) => mayUse(waiter, one));
   if (fetch?.response) return { type: 'join', fetch, response: fetch.response };
-  if (waiter.own !== null) return waiter.isUnleased ? SLEEP : { type: 'watch' };
-  if (waiter.awaited?.isAlive(nowMs) === false) waiter.missedHere++;
+  if (waiter.fetching) {
+    if (isFutile(waiter, nowMs)) return FETCH;
+    return waiter.isUnleased ? (fetches.length > 0 ? SLEEP : FETCH) : { type: 'watch' };
+  }
+  if (waiter.awaited?.isAlive(nowMs) === false && !waiter.awaited.isOvertaking) waiter.missedHere++;
   waiter.awaited = fetches.findLast((one) => mayUse(waiter, one)) ?? null;
   const { flight, awaited } = waiter;
   const isOnTime = (one: LocalFetch) => one.response !== null || nowMs < one.beganAt + waiter.urls.patienceMs;
@@ -207,13 +208,11 @@ function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: nu
     endFlight(waiter);
     return { type: 'serve-stale', refreshes: false };
   }
-  if (isFutile(waiter, nowMs)) return { type: 'fetch' };
+  if (isFutile(waiter, nowMs)) return FETCH;
   const flight = enter(waiter);
   if (lease === null) {
     if (isWorthWaitingHere(waiter, nowMs)) return null;
-    const fetch = urls.beginFetch(key, request, null, nowMs);
-    if (waiter.outcome === 'timed-out') waiter.own = fetch;
-    return { type: 'fetch', fetch };
+    return { type: 'fetch', fetch: urls.beginFetch(key, request, null, nowMs) };
   }
   // A shard of an earlier release has no timing, and lets nobody overtake.
   const { token, timing = timingOf([], urls, nowMs) } = lease;
@@ -227,22 +226,20 @@ function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: nu
     overdueAt,
     overtakeAt,
     staleAt,
-    wasShared: stale !== 'none',
   };
   const leaseId = fetchIdOf(token);
   if (lease.type === 'granted') {
-    if (overdueInMs <= 0) waiter.outcome = 'timed-out';
-    if (overdueInMs <= 0 && waiter.mayGetStale) return { type: 'serve-stale', refreshes: true };
+    if (lease.overtakes) waiter.outcome = 'timed-out';
+    if (lease.overtakes && waiter.mayGetStale) return { type: 'serve-stale', refreshes: true };
     const fetch = urls.beginFetch(key, request, leaseId, nowMs);
     fetch.position = position;
-    if (lease.overtakes !== undefined) waiter.own = fetch;
+    fetch.isOvertaking = lease.overtakes !== undefined;
     // A revalidation begins with the read of the stale body.
     if (stale !== 'none') fetch.servesUpTo = waiter.askedFor;
     return { type: 'fetch', fetch };
   }
   if (nowMs >= staleAt) return { type: 'serve-stale', refreshes: false };
-  if (givesUp(waiter, nowMs) || (!lease.timing && (skips === 'all' || skips === leaseId)))
-    return { type: 'fetch' };
+  if (givesUp(waiter, nowMs) || (!lease.timing && (skips === 'all' || skips === leaseId))) return FETCH;
   if (isConfirmed) return null;
   if ((waiter.holderId ?? leaseId) !== leaseId && ++waiter.missedLeases >= FETCHES_MAX) waiter.skips = 'all';
   waiter.holderId = leaseId;
@@ -328,7 +325,7 @@ function isFutile(waiter: Waiter, nowMs: number): boolean {
 function givesUp(waiter: Waiter, nowMs: number): boolean {
   if (isFutile(waiter, nowMs)) return true;
   const holder = waiter.isUnleased ? null : waiter.flight?.holder;
-  if (!holder || nowMs < holder.overdueAt || holder.wasShared || !mayBePersonal(waiter, nowMs)) return false;
+  if (!holder || nowMs < holder.overdueAt || !mayBePersonal(waiter, nowMs)) return false;
   waiter.outcome = 'timed-out';
   return true;
 }

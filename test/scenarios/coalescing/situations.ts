@@ -206,6 +206,15 @@ const UNSHARED: Scenario[] = [
 ];
 
 const STUCK: Scenario[] = [
+  ...[429, 503].flatMap((status) =>
+    forEach({ anonymous, 'signed in': signedIn }, (client) => ({
+      name: `a 3 s page whose origin answers ${status} while it is busy`,
+      origin: ({ isFirst }) =>
+        isFirst ? page(3_000) : { status, headers: {}, content: 'busy', takesMs: 10 },
+      visits: crowd(6, client).map((visit) => ({ ...visit, gets: page() })),
+      limits: { fetches: client === signedIn ? 6 : 2, waitMs: 3_000 },
+    })),
+  ),
   {
     name: 'a stuck fetch, and steady visits',
     origin: ({ isFirst }) => page(isFirst ? NEVER_MS : 50),
@@ -237,7 +246,7 @@ const STUCK: Scenario[] = [
   },
   {
     name: 'a stuck reload, and another reload',
-    origin: ({ isFirst }) => page(isFirst ? NEVER_MS : 50),
+    origin: ({ atMs, isFirst }) => page(isFirst ? NEVER_MS : 50, {}, atMs < 0 ? 'old' : 'new'),
     visits: [one(anonymous, -5_000), one(reload, 0, IGNORED), one(reload, 400)],
     limits: { fetches: 2, waitMs: PATIENCE_MS + 50 },
   },

@@ -69,7 +69,6 @@ describe("requests that wait for another isolate's fetch", () => {
   it.each([
     ['anonymous', {}, 'none', 'sleep'],
     ['signed in', { request: { ...REQUEST, kind: SIGNED_IN } }, 'none', 'look-up'],
-    ['signed in, on a shared page', { request: { ...REQUEST, kind: SIGNED_IN } }, 'forbidden', 'sleep'],
     ['anonymous, with a stale response', {}, 'permitted', 'look-up'],
   ] as const)('act when it is overdue: %s', (_, more, stale, ofFollowers) => {
     const { all } = crowd(more, stale);

@@ -2,7 +2,7 @@
 // The request renews the lease while it fetches, and finishes even if its client disconnects. A lease that is not
 // renewed expires after a few seconds, and another request takes over. Requests of the same isolate also learn of the
 // fetch in memory.
-import { clientKindOf, SIGNED_IN } from '../../../../core/cache/coalescing/verdicts.ts';
+import { clientKindOf, isUnshared, SIGNED_IN } from '../../../../core/cache/coalescing/verdicts.ts';
 import { requestControlOf } from '../../../../core/cache/serving/reuse.ts';
 import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { namesDirective } from '../../../../core/http/caching/cache-control.ts';
@@ -12,7 +12,7 @@ import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
-import { endFetch, knownVerdict, recordVerdict } from './outcome.ts';
+import { endFetch, isOvertaking, knownVerdict, recordVerdict } from './outcome.ts';
 
 /** Well below the TTL of a lease (core/replication/state/limits). */
 const RENEW_EVERY_MS = 1_500;
@@ -126,8 +126,10 @@ export async function releaseLease(
   token: FillToken,
   failedPool?: string,
 ): Promise<void> {
-  if (holdsLease(ctx))
-    await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool, knownVerdict(ctx));
+  const verdict = knownVerdict(ctx);
+  // The lease of a failed second fetch is left to expire, or the next request would try at once.
+  if (!holdsLease(ctx) || (isOvertaking(ctx) && !isUnshared(verdict))) return;
+  await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool, verdict);
 }
 
 /** The request's headers, without its conditions if the response may fill the cache: a 304 would serve only this client. */

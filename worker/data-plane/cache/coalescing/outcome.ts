@@ -32,12 +32,16 @@ export function knownVerdict(ctx: RequestContext): Verdict | undefined {
   return verdicts?.length ? verdictFor(verdicts, sharingRequestOf(ctx), ctx.edge.now()) : undefined;
 }
 
+/** A busy origin may refuse a second request, and still respond to the first. So others go on waiting if this one fails. */
+export const isOvertaking = ({ state }: RequestContext): boolean => state.wait?.outcome === 'timed-out';
+
 /** Returns true if this changes whether such requests wait for each other. */
 export function recordVerdict(
   ctx: RequestContext,
   outcome: Verdict['outcome'],
   evidence?: Evidence,
 ): boolean {
+  if (outcome === 'failed' && isOvertaking(ctx)) return false;
   const nowMs = ctx.edge.now();
   const url = ctx.edge.urls.open(ctx.keyedUrl.key, nowMs);
   const request = sharingRequestOf(ctx);

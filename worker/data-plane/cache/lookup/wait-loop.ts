@@ -59,7 +59,7 @@ export async function waitForFetch(
       return conclude(staleOf(ctx, found?.result, action.refreshes), 'stale');
     if (action.type === 'fetch') {
       if (news.type === 'miss') return conclude(missOf(query, waiter, news, action.fetch), waiter.outcome);
-      // The request's own fetch has won the race.
+      // The request is fetching already, and the overdue fetch will not serve it.
       remote.stop();
       return BYPASS;
     }
@@ -169,8 +169,9 @@ function staleUseOf(
 }
 
 function missOf(query: ShardQuery, waiter: Waiter, { found }: ShardMiss, fetch?: LocalFetch): CacheResult {
-  if (found?.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way' };
-  const waitOn = waiter.own ? () => waitForFetch(query, waiter, { type: 'poll' }) : undefined;
+  const waitOn =
+    waiter.outcome === 'timed-out' ? () => waitForFetch(query, waiter, { type: 'poll' }) : undefined;
+  if (found?.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way', waitOn };
   return { ...(found?.result ?? BYPASS), fetch, waitOn };
 }
 
