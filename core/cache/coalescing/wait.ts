@@ -124,7 +124,8 @@ export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitActio
   if (event.type === 'ended' && waiter.flight !== null) waiter.flight.holder = null;
   if (event.type === 'notice') {
     const overdueAt = nowMs + waiter.urls.patienceMs;
-    enter(waiter).holder ??= {
+    const flight = enter(waiter);
+    if (!hasLeader(flight, nowMs)) flight.holder = {
       token: null,
       overdueAt,
       overtakeAt: Infinity,
