@@ -3,10 +3,13 @@
 // it is within the staleness bound (the longest time that a purge may go unnoticed). If that is uncertain, the shard is
 // queried.
 
+import { varyNamesOf } from '../../../../core/cache/coalescing/flight-id.ts';
 import type { ValidityExtension } from '../../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import { selectStored } from '../../../../core/cache/serving/select-stored.ts';
-import { selectingFields } from '../../../../core/http/caching/vary.ts';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
+import { type SelectingFields, selectingFields } from '../../../../core/http/caching/vary.ts';
+import type { Fields } from '../../../../core/http/fields.ts';
 import type { SharedSource } from '../../../../core/replication/client/copy-freshness.ts';
 import type { Edge } from '../../../isolate/edge.ts';
 import type { PlatformCopy } from '../../../isolate/platform-cache.ts';
@@ -19,6 +22,9 @@ import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
 
 /** The name of the entry for a request's variant, if another variant has that of its key. */
 const ownEntries = stageState<string>();
+
+const entryNameOf = (stored: StoredResponse, keyParts: SelectingFields, fields: Fields): string =>
+  JSON.stringify([keyParts, selectingFields(varyNamesOf([stored]), fields)]);
 
 /**
  * For reads with bounded staleness. A hit is also put into the isolate's memory. Returns null if the shard must be
@@ -35,8 +41,7 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   let copy = await edge.platformCache.find(key);
   // The first variant has the key's entry, and shows by which headers the others are named.
   if (copy !== null && selectStored([copy.stored], { fields, keyParts }) === null) {
-    const vary = copy.stored.vary.map(([name]) => name);
-    const variant = JSON.stringify([keyParts, selectingFields(vary, fields)]);
+    const variant = entryNameOf(copy.stored, keyParts, fields);
     ownEntries.set(ctx.state, variant);
     copy = await edge.platformCache.find(key, variant);
   }
@@ -78,7 +83,7 @@ function memoryValidityOf(
 
 /** Stores a copy of what a bounded read of the shard returned. */
 export function storeInDatacenter(
-  { edge, executionCtx, state }: RequestContext,
+  { edge, executionCtx, state, fields }: RequestContext,
   key: string,
   { groupId, bookmark, copy }: Lookup,
   { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,
@@ -87,6 +92,9 @@ export function storeInDatacenter(
   const { appliedT, boundMs, marks, endsT } = copy;
   const entry = { stored, body, groupId, place: bookmark, appliedT, boundMs, marks, endsT };
   executionCtx.waitUntil(edge.platformCache.keep(key, entry, ownEntries.get(state)));
+  // Another variant may be taking the key's entry at the same moment, while neighbors wait for this one.
+  if (stored.vary.length > 0 && !ownEntries.get(state) && edge.urls.peek(key)?.hasWaiters(edge.now()))
+    executionCtx.waitUntil(edge.platformCache.keep(key, entry, entryNameOf(stored, stored.keyParts, fields)));
 }
 
 /** The names in the Vary of a response that other isolates of the data center probably miss at the same moment. */
