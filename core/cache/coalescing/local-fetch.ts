@@ -23,6 +23,8 @@ export interface Position {
 
 export class LocalFetch {
   readonly request: SharingRequest;
+  readonly kind: number;
+  isResponding = false;
   readonly beganAt: number;
   /** The id of its lease, for as long as the shard may confirm that no purge has overtaken it. */
   leaseId: string | null = null;
@@ -40,6 +42,7 @@ export class LocalFetch {
 
   constructor(request: SharingRequest, lastTicket: number, nowMs: number) {
     this.request = request;
+    this.kind = request.kind;
     this.servesUpTo = lastTicket;
     this.beganAt = nowMs;
     this.seenAt = nowMs;

@@ -8,7 +8,7 @@ import { setBounded } from '../../set-bounded.ts';
 import { LargeFile } from '../slices/large-file.ts';
 import { ACCEPT_ENCODING } from '../variants.ts';
 import { expectedSelecting, flightIdOf, type Sample, varyNamesOf } from './flight-id.ts';
-import { LocalFetch, type SharedResponse } from './local-fetch.ts';
+import { LocalFetch } from './local-fetch.ts';
 import { type SharingRequest, type Verdict, withVerdict } from './verdicts.ts';
 
 const URLS_MAX = 1_000;
@@ -79,12 +79,6 @@ export class UrlState {
     this.#fetches = [...this.#fetches, fetch].slice(-ENTRIES_MAX);
   }
 
-  share(fetch: LocalFetch, response: SharedResponse, nowMs: number): void {
-    this.learnFrom(response.stored);
-    fetch.response = response;
-    fetch.seenAt = nowMs;
-  }
-
   remember(verdict: Verdict, nowMs: number): void {
     this.verdicts = withVerdict(this.verdicts, verdict, nowMs);
     this.learnVary(verdict.vary);
@@ -96,28 +90,19 @@ export class UrlState {
     const coding = fieldValue(sample.fields, 'content-encoding') ?? 'identity';
     const name = `${coding} ${vary}`;
     if (vary.length === 0 || sample.status >= 300 || this.#samples.has(name)) return;
-    setBounded(
-      this.#samples,
-      name,
-      { status: 200, fields: [['content-encoding', coding]], vary },
-      CODINGS_MAX,
-    );
+    const fields = [['content-encoding', coding]] as const;
+    setBounded(this.#samples, name, { status: 200, fields, vary }, CODINGS_MAX);
     this.#flightIds = new WeakMap();
   }
 
   learnVary(names: readonly string[]): void {
-    if (names.every((name) => this.vary.includes(name))) return;
-    this.vary = [...new Set([...this.vary, ...names])];
-    this.#regroup();
+    if (!names.every((name) => this.vary.includes(name)))
+      this.regroup([...new Set([...this.vary, ...names])]);
   }
 
-  /** The origin may have changed its Vary. Call this only while nobody waits or fetches. */
-  forgetVary(): void {
-    this.vary = [];
-    this.#regroup();
-  }
-
-  #regroup(): void {
+  /** Ends all flights, since their requests may belong to different variants. */
+  regroup(vary: readonly string[]): void {
+    this.vary = vary;
     this.#flightIds = new WeakMap();
     for (const flight of this.#flights.values()) flight.isOver = true;
     this.#flights.clear();

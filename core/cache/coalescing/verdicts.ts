@@ -91,12 +91,8 @@ export function verdictFor(
         verdict.client === clientOf(request) ||
         (verdict.releasesWaiters && arrivedAt <= verdict.at)),
   );
-  return (
-    own ??
-    (request.form === 'head'
-      ? verdictFor(verdicts, { ...request, form: 'full' }, nowMs, arrivedAt)
-      : undefined)
-  );
+  if (own !== undefined || request.form !== 'head') return own;
+  return verdictFor(verdicts, { ...request, form: 'full' }, nowMs, arrivedAt);
 }
 
 export function isUnshared(
@@ -114,5 +110,7 @@ function variantOf({ form, keyParts, fallback, isAlias, fields }: SharingRequest
 
 /** Only 16 bits, because the hash is saved and must not help to guess a password. */
 function clientOf({ fields }: SharingRequest): number {
-  return hashKey(JSON.stringify(OF_THE_CLIENT.map((name) => fieldValue(fields, name)))) & 0xffff;
+  return (
+    hashKey(fields.map((field) => (OF_THE_CLIENT.includes(field[0]) ? field : field[0])).join()) & 0xffff
+  );
 }

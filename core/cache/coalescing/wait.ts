@@ -5,8 +5,7 @@
 // no purge overtook it. The response of another isolate's fetch is read from the shard like any stored one.
 
 import { fieldValue } from '../../http/fields.ts';
-import type { Lease, LeaseTerms } from '../../leases/lease.ts';
-import { fetchIdOf } from '../../leases/lease.ts';
+import { fetchIdOf, type Lease, type LeaseTerms } from '../../leases/lease.ts';
 import { timingOf } from '../../leases/overtaking.ts';
 import type { Fit } from './fit.ts';
 import type { LocalFetch, Position, SharedResponse } from './local-fetch.ts';
@@ -31,35 +30,37 @@ export interface WaitingRequest {
   readonly ticket: number;
   readonly arrivedAt: number;
   request: SharingRequest;
-  /** False if it only uses a response that can serve it at once. */
-  mayWait: boolean;
   /** Without leases, it also uses a fetch that began after this time, as it would a copy. */
   readonly acceptsAfter: number;
   fit(response: SharedResponse, nowMs: number): Fit;
 }
 
-export interface Waiter extends WaitingRequest {
-  url: UrlState;
-  flight: Flight | null;
+/** What a request has seen of the fetches so far. */
+class Progress {
+  flight: Flight | null = null;
+  /** False if it only uses a response that can serve it at once. */
+  mayWait = true;
+  mayGetStale = true;
   /** The shard grants it no lease, so it waits only for fetches of this isolate. */
-  isUnleased: boolean;
-  mayGetStale: boolean;
+  isUnleased = false;
   /** The local fetch that it expects to serve it, and how many have not. */
-  awaited: LocalFetch | null;
-  missedHere: number;
+  awaited: LocalFetch | null = null;
+  missedHere = 0;
   /** The same for the holders of its lease. */
-  holderId: string | null;
-  missedLeases: number;
+  holderId: string | null = null;
+  missedLeases = 0;
   /** The leases that it does not wait for. */
   skips: string | undefined;
   /** The last ticket when it sent its lookup, and the fetch that this is to confirm. */
-  askedFor: number;
+  askedFor = 0;
   confirming: LocalFetch | undefined;
   /** Set once it fetches. It may go on waiting for an overdue fetch meanwhile. */
-  fetching: { readonly fetch?: LocalFetch } | null;
+  fetching: { readonly fetch?: LocalFetch } | null = null;
   /** Why it goes to the origin, if it does. */
-  outcome: WaitOutcome;
+  outcome: WaitOutcome = 'not-stored';
 }
+
+export type Waiter = WaitingRequest & Progress & { url: UrlState };
 
 export type WaitEvent =
   | { readonly type: 'poll' }
@@ -92,45 +93,23 @@ const SLEEP = { type: 'sleep' } as const;
 const FETCH = { type: 'fetch' } as const;
 
 /** With `mayFollow`, the request joins a running flight without a lookup. */
-export function newWaiter(waiting: WaitingRequest, mayFollow: boolean, nowMs: number): Waiter {
+export function newWaiter(waiting: WaitingRequest, mayFollow: boolean): Waiter {
+  const nowMs = waiting.arrivedAt;
   const url = waiting.urls.open(waiting.key, nowMs);
-  const waiter: Waiter = {
-    ...waiting,
-    url,
-    flight: null,
-    isUnleased: false,
-    mayGetStale: true,
-    awaited: null,
-    missedHere: 0,
-    holderId: null,
-    missedLeases: 0,
-    skips: undefined,
-    askedFor: waiting.ticket,
-    confirming: undefined,
-    fetching: null,
-    outcome: 'not-stored',
-  };
+  const waiter = Object.assign(new Progress(), waiting, { url });
   if (!mayFollow || !url.isBusy(nowMs)) return waiter;
   const flight = url.flightOf(waiter.request);
-  const isFetching = url
-    .fetches(nowMs)
-    .some((fetch) => fetch.leaseId !== null && isAlike(waiter, fetch, nowMs));
+  const isFetching = url.fetches(nowMs).some((one) => one.leaseId !== null && isAlike(waiter, one, nowMs));
   if (flight.holder !== null && (isFetching || hasLeader(flight, nowMs))) enter(waiter);
   return waiter;
 }
 
 export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitAction {
-  if (event.type === 'ended' && waiter.fetching) return FETCH;
+  if (waiter.fetching && (event.type !== 'poll' || waiter.fetching.fetch?.response)) return FETCH;
   if (event.type === 'ended' && waiter.flight !== null) waiter.flight.holder = null;
-  if (event.type === 'notice') {
+  if (event.type === 'notice' && !hasLeader(enter(waiter), nowMs)) {
     const overdueAt = nowMs + waiter.urls.patienceMs;
-    const flight = enter(waiter);
-    if (!hasLeader(flight, nowMs)) flight.holder = {
-      token: null,
-      overdueAt,
-      overtakeAt: Infinity,
-      staleAt: Infinity,
-    };
+    enter(waiter).holder = { token: null, overdueAt, overtakeAt: Infinity, staleAt: Infinity };
   }
   const action = (event.type === 'miss' ? onMiss(waiter, event, nowMs) : null) ?? poll(waiter, nowMs);
   if (action.type === 'sleep' || action.type === 'watch') waiter.url.polledAt = nowMs;
@@ -147,7 +126,6 @@ export function endFlight({ flight }: Waiter): void {
 }
 
 function poll(waiter: Waiter, nowMs: number): WaitAction {
-  if (waiter.fetching?.fetch?.response) return FETCH;
   const { fetches, ready } = candidatesOf(waiter, nowMs);
   const fetch = ready.find((one) => mayUse(waiter, one));
   if (fetch?.response) return { type: 'join', fetch, response: fetch.response };
@@ -160,14 +138,10 @@ function poll(waiter: Waiter, nowMs: number): WaitAction {
   const { flight, awaited } = waiter;
   const isOnTime = (one: LocalFetch) => one.response !== null || nowMs < one.beganAt + waiter.urls.patienceMs;
   const isConfirmable = (one: LocalFetch) =>
-    one.leaseId !== null &&
-    !mayUse(waiter, one) &&
-    isOnTime(one) &&
-    (one.response !== null || !one.mayBePurged);
+    one.leaseId && !mayUse(waiter, one) && (one.response || (isOnTime(one) && !one.mayBePurged));
   // A range is not worth a confirmation until its bytes are near.
-  const unconfirmed = (waiter.request.form === 'full' ? fetches : ready).find(
-    (one) => one.response !== null && isConfirmable(one),
-  );
+  const wanted = waiter.request.form === 'full' ? fetches : ready;
+  const unconfirmed = wanted.find((one) => one.response && isConfirmable(one));
   if (flight === null || givesUp(waiter, nowMs)) return lookUp(waiter, unconfirmed);
   if (waiter.isUnleased) return isWorthWaitingHere(waiter, nowMs) ? SLEEP : lookUp(waiter, unconfirmed);
   const { holder } = flight;
@@ -222,12 +196,7 @@ function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: nu
   const staleInMs = ageMs + overdueInMs > urls.patienceMs ? 0 : overdueInMs;
   const staleAt = waiter.mayGetStale ? nowMs + staleInMs : Infinity;
   const [overdueAt, overtakeAt] = [nowMs + overdueInMs, nowMs + overtakeInMs];
-  flight.holder = {
-    token: lease.overtakes ?? token,
-    overdueAt,
-    overtakeAt,
-    staleAt,
-  };
+  flight.holder = { token: lease.overtakes ?? token, overdueAt, overtakeAt, staleAt };
   const leaseId = fetchIdOf(token);
   if (lease.type === 'granted') {
     if (lease.overtakes) waiter.outcome = 'timed-out';
@@ -247,11 +216,8 @@ function onMiss(waiter: Waiter, { lease, position, stale }: MissEvent, nowMs: nu
   return null;
 }
 
-function recordConfirmation(
-  { confirming: fetch, askedFor }: Waiter,
-  lease: Lease | null,
-  position: Position | null,
-): boolean {
+function recordConfirmation(waiter: Waiter, lease: Lease | null, position: Position | null): boolean {
+  const { confirming: fetch, askedFor } = waiter;
   if (fetch === undefined || lease === null) return false;
   if (lease.type !== 'taken' || fetchIdOf(lease.token) !== fetch.leaseId) fetch.leaseId = null;
   else if (lease.mayBePurged) fetch.mayBePurged = true;
@@ -274,17 +240,9 @@ function candidatesOf(waiter: Waiter, nowMs: number): { fetches: LocalFetch[]; r
   return { fetches, ready };
 }
 
-function isAlike(
-  { url, request, isUnleased }: Waiter,
-  { request: other }: LocalFetch,
-  nowMs: number,
-): boolean {
-  if (other.form !== request.form)
-    return (
-      isUnleased &&
-      other.form === 'full' &&
-      url.flightIdOf(other) === url.flightIdOf({ ...request, form: 'full' })
-    );
+function isAlike({ url, request, isUnleased }: Waiter, { request: other }: LocalFetch, nowMs: number) {
+  if (isUnleased && other.form === 'full')
+    return url.flightIdOf(other) === url.flightIdOf({ ...request, form: 'full' });
   const isApart = request.form === 'range' && url.isClaimed(RANGES_APART, nowMs);
   if (isApart && fieldValue(request.fields, 'range') !== fieldValue(other.fields, 'range')) return false;
   return url.flightIdOf(other) === url.flightIdOf(request);
@@ -298,17 +256,9 @@ function mayUse({ ticket, isUnleased, acceptsAfter }: Waiter, { servesUpTo, bega
 function isWorthWaitingHere(waiter: Waiter, nowMs: number): boolean {
   const { fetches } = candidatesOf(waiter, nowMs);
   if (fetches.length === 0) return false;
-  const running = fetches.map(({ beganAt, request, response }) => ({
-    beganAt,
-    kind: request.kind,
-    isResponding: response !== null,
-  }));
   const isReload = !fetches.some((fetch) => mayUse(waiter, fetch));
-  const timing = timingOf(
-    running,
-    { patienceMs: waiter.urls.patienceMs, kind: waiter.request.kind, isReload },
-    nowMs,
-  );
+  const { urls, request } = waiter;
+  const timing = timingOf(fetches, { patienceMs: urls.patienceMs, kind: request.kind, isReload }, nowMs);
   const leftMs = mayBePersonal(waiter, nowMs) ? timing.overdueInMs : timing.overtakeInMs;
   if (leftMs <= 0) waiter.outcome = 'timed-out';
   return leftMs > 0;

@@ -79,10 +79,9 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
       ticket: ++urls.lastTicket,
       arrivedAt,
       request: REQUEST,
-      mayWait: true,
       acceptsAfter: Infinity,
     };
-    const waiter = newWaiter({ ...waiting, fit: () => 'now' }, mayWait && chance.hits(0.7), arrivedAt);
+    const waiter = newWaiter({ ...waiting, fit: () => 'now' }, mayWait && chance.hits(0.7));
     const next = (event: WaitEvent): void => {
       const action = step(waiter, event, edge.now);
       if (action.type === 'join') session.join({ key, level, since }, action.response, action.fetch.position);

@@ -3,7 +3,7 @@
 
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
 import { within } from '../../../runtime/waiting.ts';
-import { startRenewingLease } from '../cache/coalescing/lease.ts';
+import { keepReporting, reportProgress } from '../cache/coalescing/lease.ts';
 import { lookupOptionsOf, sendLookup } from '../cache/shard/send-lookup.ts';
 import type { RequestContext } from '../request/request-context.ts';
 
@@ -37,7 +37,7 @@ export async function tryLock(ctx: RequestContext, name: string, onCall = () => 
       return (await within(ending, Math.min(limitMs, timing?.overtakeInMs ?? limitMs)))?.type === 'ended';
     },
     keep() {
-      if (lease) stopRenewing = startRenewingLease(ctx, key, lease, onCall, beganAt);
+      if (lease) stopRenewing = keepReporting(ctx, reportProgress(ctx, { key, lease }, beganAt, onCall));
     },
     release() {
       if (!lease) return;

@@ -30,10 +30,9 @@ function arrive(urls: UrlStates, more: Partial<WaitingRequest> = {}): Waiter {
     ticket: ++urls.lastTicket,
     arrivedAt: 0,
     request: REQUEST,
-    mayWait: true,
     acceptsAfter: Infinity,
   };
-  return newWaiter({ ...waiting, fit: () => 'now', ...more }, true, 0);
+  return newWaiter({ ...waiting, fit: () => 'now', ...more }, true);
 }
 const poll = (waiter: Waiter, nowMs = 0) => step(waiter, { type: 'poll' }, nowMs);
 const types = (waiters: Waiter[], nowMs = 0) => waiters.map((waiter) => poll(waiter, nowMs).type);

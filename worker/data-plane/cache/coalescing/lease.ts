@@ -38,7 +38,7 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   ctx.isFetchShared = true;
   const stopRenewing = keepAlive(ctx, () => {
     if (fetch) fetch.seenAt = ctx.edge.now();
-    if (leased?.lease) renew(ctx, leased.key, leased.lease, false);
+    if (leased) renew(ctx, leased, false);
   });
   return () => {
     // If the response was shared, the fetch ends with its body.
@@ -47,89 +47,47 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   };
 }
 
-/** For a holder that is making progress, so that no other request overtakes it. `beganAt` is when it got the lease. */
-export function startRenewingLease(
-  ctx: RequestContext,
-  key: string,
-  lease: FillToken,
-  heartbeat = () => {},
-  beganAt = ctx.edge.now(),
-): () => void {
-  const report = (): void => {
-    heartbeat();
-    renew(ctx, key, lease, true);
-  };
-  return keepAlive(ctx, report, Math.max(0, beganAt + FIRST_REPORT_MS - ctx.edge.now()));
-}
-
 function renew(
   { edge, snapshot, executionCtx }: RequestContext,
-  key: string,
-  token: FillToken,
-  isResponding: boolean,
-): void {
-  executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, token, isResponding));
+  { key, lease }: Leased,
+  isResponding = true,
+) {
+  if (lease) executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, lease, isResponding));
 }
 
-function keepAlive(
-  { executionCtx }: RequestContext,
-  heartbeat: () => void,
-  firstMs = RENEW_EVERY_MS,
-): () => void {
-  let timer: ReturnType<typeof setTimeout>;
-  const { promise: stopped, resolve: stopRenewing } = Promise.withResolvers<void>();
-  executionCtx.waitUntil(stopped);
-  const renewLater = (ms: number): void => {
-    timer = setTimeout(() => {
-      heartbeat();
-      renewLater(RENEW_EVERY_MS);
-    }, ms);
-  };
-  renewLater(firstMs);
-  return () => {
-    clearTimeout(timer);
-    stopRenewing();
-  };
+/** Calls `heartbeat` regularly, also after the response, until the returned function is called. */
+function keepAlive(ctx: RequestContext, heartbeat: () => void, everyMs = RENEW_EVERY_MS): () => void {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = setInterval(heartbeat, everyMs);
+  ctx.executionCtx.waitUntil(promise.then(() => clearInterval(timer)));
+  return resolve;
 }
 
 /**
  * Returns a function to call for each piece of the body. It renews the lease, which therefore expires if the origin
- * stalls.
+ * stalls. `beganAt` is when the request got the lease.
  */
-export function reportProgress(
-  ctx: RequestContext,
-  key: string,
-  token: FillToken,
-  beganAt: number,
-): () => void {
+export function reportProgress(ctx: RequestContext, leased: Leased, beganAt: number, onCall = () => {}) {
   let dueAt = holdsLease(ctx) ? beganAt + FIRST_REPORT_MS : Infinity;
-  return () => {
-    const nowMs = ctx.edge.now();
-    if (nowMs < dueAt) return;
-    dueAt = nowMs + RENEW_EVERY_MS;
-    renew(ctx, key, token, true);
+  return (): void => {
+    if (ctx.edge.now() < dueAt) return;
+    dueAt = ctx.edge.now() + RENEW_EVERY_MS;
+    onCall();
+    renew(ctx, leased);
   };
 }
 
-/** Set `failedPool` if that pool has failed the fetch. The requests that wait for it then get the stale response. */
-export function releaseLeaseInBackground(
-  ctx: RequestContext,
-  { key, lease }: Leased,
-  failedPool?: string,
-): void {
-  if (lease !== null) ctx.executionCtx.waitUntil(releaseLease(ctx, key, lease, failedPool));
-}
+/** For work whose progress cannot be seen. It counts as progress until the returned function is called. */
+export const keepReporting = (ctx: RequestContext, report: () => void) => keepAlive(ctx, report, 250);
 
-export async function releaseLease(
-  ctx: RequestContext,
-  key: string,
-  token: FillToken,
-  failedPool?: string,
-): Promise<void> {
+/** Set `failedPool` if that pool has failed the fetch. The requests that wait for it then get the stale response. */
+export function releaseLease(ctx: RequestContext, { key, lease }: Leased, failedPool?: string): void {
+  if (lease === null || !holdsLease(ctx)) return;
+  const { edge, snapshot, executionCtx } = ctx;
   const verdict = knownVerdict(ctx);
   // The lease of a failed second fetch is left to expire, or the next request would try at once.
-  if (!holdsLease(ctx) || (isOvertaking(ctx) && !isUnshared(verdict))) return;
-  await ctx.edge.shards.cache.release(ctx.snapshot.shardMap, key, token, failedPool, verdict);
+  if (isOvertaking(ctx) && !isUnshared(verdict)) return;
+  executionCtx.waitUntil(edge.shards.cache.release(snapshot.shardMap, key, lease, failedPool, verdict));
 }
 
 /** The request's headers, without its conditions if the response may fill the cache: a 304 would serve only this client. */
@@ -163,7 +121,7 @@ export async function fetchUnderLease(
   const outcome = await fetchOrigin(ctx, pool, fields);
   if (outcome.type === 'failed') {
     recordVerdict(ctx, 'failed', { mayConcernOneClient: true });
-    releaseLeaseInBackground(ctx, cached);
+    releaseLease(ctx, cached);
     discardBodies(cached);
   }
   return outcome;

@@ -36,11 +36,7 @@ export function knownVerdict(ctx: RequestContext): Verdict | undefined {
 export const isOvertaking = ({ state }: RequestContext): boolean => state.wait?.outcome === 'timed-out';
 
 /** Returns true if this changes whether such requests wait for each other. */
-export function recordVerdict(
-  ctx: RequestContext,
-  outcome: Verdict['outcome'],
-  evidence?: Evidence,
-): boolean {
+export function recordVerdict(ctx: RequestContext, outcome: Verdict['outcome'], evidence?: Evidence) {
   if (outcome === 'failed' && isOvertaking(ctx)) return false;
   const nowMs = ctx.edge.now();
   const url = ctx.edge.urls.open(ctx.keyedUrl.key, nowMs);
@@ -50,22 +46,15 @@ export function recordVerdict(
   return before !== outcome;
 }
 
-export function shareResponse(
-  { edge, keyedUrl }: RequestContext,
-  fetch: LocalFetch | undefined,
-  response: SharedResponse,
-): void {
-  if (fetch?.hasEnded === false) edge.urls.open(keyedUrl.key, edge.now()).share(fetch, response, edge.now());
+export function shareResponse(ctx: RequestContext, fetch: LocalFetch | undefined, response: SharedResponse) {
+  if (fetch === undefined || fetch.hasEnded) return;
+  Object.assign(fetch, { response, isResponding: true, seenAt: ctx.edge.now() });
+  ctx.edge.urls.peek(ctx.keyedUrl.key)?.learnFrom(response.stored);
 }
 
 /** Resolves when the waiting requests have had the time to take the response. Keep its body until then. */
-export async function endFetch(
-  { edge, keyedUrl }: RequestContext,
-  fetch: LocalFetch | undefined,
-): Promise<void> {
-  if (fetch === undefined) return;
+export async function endFetch({ edge, keyedUrl }: RequestContext, fetch: LocalFetch): Promise<void> {
   Object.assign(fetch, { hasEnded: true, leaseId: null, seenAt: edge.now() });
-  if (fetch.response !== null && edge.urls.peek(keyedUrl.key)?.hasWaiters(edge.now()))
-    await sleep(2 * PAUSE_MS);
+  if (fetch.response && edge.urls.peek(keyedUrl.key)?.hasWaiters(edge.now())) await sleep(2 * PAUSE_MS);
   fetch.response = null;
 }

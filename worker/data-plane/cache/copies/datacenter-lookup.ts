@@ -11,6 +11,7 @@ import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { type SelectingFields, selectingFields } from '../../../../core/http/caching/vary.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import type { SharedSource } from '../../../../core/replication/client/copy-freshness.ts';
+import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import type { Edge } from '../../../isolate/edge.ts';
 import type { PlatformCopy } from '../../../isolate/platform-cache.ts';
 import type { Lookup } from '../../../shards/cache-client.ts';
@@ -22,6 +23,9 @@ import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
 
 /** The name of the entry for a request's variant, if another variant has that of its key. */
 const ownEntries = stageState<string>();
+
+export const usesDatacenter = ({ edge, route }: RequestContext): boolean =>
+  edge.platformCache.isAvailable && allowsCopies(route.cache.consistency);
 
 const entryNameOf = (stored: StoredResponse, keyParts: SelectingFields, fields: Fields): string =>
   JSON.stringify([keyParts, selectingFields(varyNamesOf([stored]), fields)]);

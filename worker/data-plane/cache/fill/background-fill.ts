@@ -11,7 +11,7 @@ import { holdMemory } from '../../../../runtime/hold-memory.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
-import { holdLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { holdLease, releaseLease } from '../coalescing/lease.ts';
 import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { exchangeOf } from '../exchange.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
@@ -97,7 +97,7 @@ async function acquireLease(ctx: RequestContext, key: string): Promise<CacheForw
   const cached = toCacheResult(lookup, key);
   if (cached.type === 'hit') {
     discard(cached.body);
-    if (cached.refresh !== null) releaseLeaseInBackground(ctx, cached.refresh);
+    if (cached.refresh !== null) releaseLease(ctx, cached.refresh);
     return true;
   }
   if (cached.type !== 'forward') return false;

@@ -34,7 +34,7 @@ import { bufferStored } from '../../bodies/buffer-stored.ts';
 import { recordOutgrown } from '../../diagnostics/diagnose-request.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { CacheForward, CacheResult, PartialEntry } from '../cache-result.ts';
-import { holdsLease, releaseLease, reportProgress, startRenewingLease } from '../coalescing/lease.ts';
+import { holdsLease, keepReporting, releaseLease, reportProgress } from '../coalescing/lease.ts';
 import { endFetch, knownVerdict, recordVerdict, shareResponse } from '../coalescing/outcome.ts';
 import { cacheFillInMemory } from '../copies/memory-lookup.ts';
 import { exchangeOf } from '../exchange.ts';
@@ -45,7 +45,7 @@ export type FillPlan =
   | {
       readonly type: 'fill';
       readonly key: string;
-      readonly token: FillToken;
+      readonly lease: FillToken;
       readonly fetch?: LocalFetch | undefined;
       /** The shard must hear the new verdict, which a fill does not carry. */
       readonly hasNews?: boolean;
@@ -87,10 +87,9 @@ export function planFill(
   const { part } = cached;
   if (part !== null && !part.rest && (plan.type === 'none' || plan.join === null)) discard(part.body);
   if (plan.type === 'none' || isSliced(plan.stored)) return { plan, keep: null };
-  const { key, token } = plan;
   const keep = bufferOptionsFor(ctx, origin, {
     share: (body) => shareFill(ctx, plan, body),
-    onProgress: reportProgress(ctx, key, token, origin.requestedAt),
+    onProgress: reportProgress(ctx, plan, origin.requestedAt),
     onCopyDropped(reason) {
       if (origin.response.bodyBytes === null) recordOutgrown(ctx, reason);
       abandonFill(ctx, cached, plan.superseding, plan.stored.status);
@@ -284,7 +283,7 @@ export function planToStore(
   if (lease === null) return { type: 'none', reason };
   const read = storedTagsOf(stored.stored.fields, key, ctx);
   if (read.type === 'refused') return { type: 'none', reason: read.reason };
-  return { type: 'fill', key, token: lease, fetch, ...stored, tags: read.tags, ...body, isWatched };
+  return { type: 'fill', key, lease, fetch, ...stored, tags: read.tags, ...body, isWatched };
 }
 
 /** Offers the response to the coalesced requests that wait for it in this isolate. */
@@ -297,11 +296,11 @@ export function shareFill(ctx: RequestContext, plan: PlannedFill, body: SharedBo
 export function finishFill(ctx: RequestContext, plan: FillPlan, end: BodyEnd): Promise<void> | undefined {
   if (plan.type === 'none') return undefined;
   if (plan.fetch) plan.fetch.seenAt = ctx.edge.now();
-  return fill(ctx, plan, end).finally(() => endFetch(ctx, plan.fetch));
+  return fill(ctx, plan, end).finally(() => plan.fetch && endFetch(ctx, plan.fetch));
 }
 
 async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promise<void> {
-  const { key, token, expectedBytes, join } = plan;
+  const { expectedBytes, join } = plan;
   const received = end.type === 'complete' ? end.bytes : null;
   if (received !== null && (expectedBytes === null || lengthOf(received) === expectedBytes)) {
     if (join === null) return write(ctx, plan, received);
@@ -317,23 +316,21 @@ async function fill(ctx: RequestContext, plan: PlannedFill, end: BodyEnd): Promi
   }
   discard(join?.part.body);
   if (received !== null) recordVerdict(ctx, 'failed');
-  await releaseLease(ctx, key, token);
+  releaseLease(ctx, plan);
 }
 
 async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Promise<void> {
   const { edge, snapshot } = ctx;
-  const { key, variant, token, keepMs, stored, tags, isStored, isWatched } = plan;
+  const { key, variant, lease: token, keepMs, stored, tags, isStored, isWatched } = plan;
   const sentAt = edge.now();
   const meta = encodeStored({ ...stored, sentAt, fetcher: fetcherOf(ctx.received, ctx.clientIp) });
   const command = { type: 'fill', key, variant, meta, body, token, ttlMs: keepMs, tags } as const;
   // Sending the chunks can take longer than a lease lasts.
-  const stopRenewing =
-    lengthOf(body) > INLINE_BODY_BYTES && holdsLease(ctx)
-      ? startRenewingLease(ctx, key, token, undefined, stored.requestedAt)
-      : undefined;
+  const report = reportProgress(ctx, plan, stored.requestedAt);
+  const stopRenewing = lengthOf(body) > INLINE_BODY_BYTES ? keepReporting(ctx, report) : undefined;
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
   cacheFillInMemory(ctx, { key, tags, isWatched }, { stored, body }, outcome, sentAt);
-  if (plan.hasNews) ctx.executionCtx.waitUntil(releaseLease(ctx, key, token));
+  if (plan.hasNews) releaseLease(ctx, plan);
 }

@@ -64,30 +64,15 @@ async function storeUpdated(
   const { meta: found, body, bodyBytes, lease: token } = lookup;
   const isSame = found !== null && decodeStored(found).receivedAt === before.receivedAt;
   const read = storedTagsOf(stored.fields, key, ctx);
-  if (!isSame || token === null || read.type === 'refused') {
+  const buffered = isSame && token && read.type === 'tags' && (await bufferStored(edge, body, bodyBytes));
+  if (!token || read.type !== 'tags' || !buffered || buffered === 'no-memory') {
     discard(body);
     if (token !== null) await edge.shards.cache.release(snapshot.shardMap, key, token);
     return;
   }
-  const buffered = await bufferStored(edge, body, bodyBytes);
-  if (buffered === null || buffered === 'no-memory') {
-    discard(body);
-    await edge.shards.cache.release(snapshot.shardMap, key, token);
-    return;
-  }
   const meta = encodeStored({ ...stored, sentAt: edge.now() });
-  const { tags } = read;
-  const command = {
-    type: 'fill',
-    key,
-    variant,
-    meta,
-    body: buffered.segments,
-    token,
-    ttlMs: keepMs,
-    tags,
-  } as const;
+  const entry = { key, variant, meta, body: buffered.segments, tags: read.tags, ttlMs: keepMs };
   await edge.shards.cache
-    .write(snapshot.shardMap, key, edge.newRequestId(), command, true)
+    .write(snapshot.shardMap, key, edge.newRequestId(), { type: 'fill', token, ...entry }, true)
     .finally(buffered.close);
 }

@@ -23,7 +23,7 @@ import {
   type Miss,
   type StaleEntry,
 } from '../cache-result.ts';
-import { holdLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { holdLease, releaseLease } from '../coalescing/lease.ts';
 import { knownVerdict } from '../coalescing/outcome.ts';
 import { forward } from '../forward/forward.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
@@ -48,7 +48,7 @@ async function leaseAndRefresh(ctx: RequestContext, options: LookupOptions): Pro
     discard(result.body instanceof ReadableStream ? result.body : null);
   } else if (result.type === 'forward') {
     // The response has just been purged, or has expired. The next request fetches it.
-    releaseLeaseInBackground(ctx, result);
+    releaseLease(ctx, result);
     discardBodies(result);
   }
 }
@@ -57,7 +57,7 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
   if (hit.refresh === null) return;
   const { stored, body, bodyBytes, refresh } = hit;
   if (!ctx.edge.budget.hasCapacity(bodyBytes)) {
-    releaseLeaseInBackground(ctx.forCache(), refresh);
+    releaseLease(ctx.forCache(), refresh);
     return;
   }
   // A stream belongs to the client.
@@ -73,15 +73,15 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
     part: null,
     offered: [],
   };
-  ctx.executionCtx.waitUntil(
-    runRefresh(
-      ctx.forCache((fields) =>
-        fieldsToRefresh({ fields, credentials: ctx.credentials }, stored, ctx.route.cache),
-      ),
-      cached,
-      canRevalidate && !hasBody ? () => readAgain(ctx.forCache(), stored) : null,
-    ),
-  );
+  const { edge, snapshot, credentials, route } = ctx;
+  const background = ctx.forCache((fields) => fieldsToRefresh({ fields, credentials }, stored, route.cache));
+  const stopRenewing = holdLease(background, cached);
+  const run = async (): Promise<void> => {
+    const stale = canRevalidate && !hasBody ? await readAgain(ctx.forCache(), stored) : cached.stale;
+    await fetchForCache(background, { ...cached, stale });
+  };
+  const ended = () => edge.memory(snapshot.config.l1.bytesMax).refreshEnded(cached.key);
+  ctx.executionCtx.waitUntil(run().finally(stopRenewing).finally(ended));
 }
 
 /** A 304 is useless without the body. Returns null if the shard does not send the same response again. */
@@ -93,20 +93,6 @@ async function readAgain(ctx: RequestContext, stored: StoredResponse): Promise<S
     return { stored: found.stored, body: found.body, bodyBytes: found.bodyBytes, canRevalidate: true };
   discard(found.body);
   return null;
-}
-
-async function runRefresh(
-  ctx: RequestContext,
-  cached: CacheForward,
-  readStale: (() => Promise<StaleEntry | null>) | null,
-): Promise<void> {
-  const stopRenewing = holdLease(ctx, cached);
-  try {
-    await fetchForCache(ctx, readStale === null ? cached : { ...cached, stale: await readStale() });
-  } finally {
-    stopRenewing();
-    ctx.edge.memory(ctx.snapshot.config.l1.bytesMax).refreshEnded(cached.key);
-  }
 }
 
 /**

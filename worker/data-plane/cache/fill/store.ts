@@ -15,14 +15,14 @@ import { isBodyComplete } from '../../origin/first-bytes.ts';
 import { hasNoContent } from '../../origin/origin-message.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { Miss } from '../cache-result.ts';
-import { releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { releaseLease } from '../coalescing/lease.ts';
 import { recordVerdict } from '../coalescing/outcome.ts';
 import { recipientOf } from '../coalescing/resume-body.ts';
 import type { FromStale } from '../forward/from-stale.ts';
 import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './fill.ts';
 import { updateByHead } from './head-update.ts';
 import { abandonFill } from './superseded.ts';
-import { BYPASS, shareUnleased } from './unleased-fetch.ts';
+import { shareUnleased } from './unleased-fetch.ts';
 
 /** The background fetch of the full response when the client gets a range. */
 export interface BackgroundFill {
@@ -60,6 +60,7 @@ export function store(
   const plan: FillPlan = filling?.hasMemory === false ? { type: 'none', reason: 'no-memory' } : fill;
   if (plan.type === 'fill') state.stored = plan.stored;
   if (plan.type === 'fill' && isSliced(plan.stored)) {
+    shareFill(ctx, plan, new Uint8Array(0));
     const written = Promise.resolve(finishFill(ctx, plan, { type: 'complete', bytes: [] }));
     executionCtx.waitUntil(written);
     return { plan, backgroundFill, body: null, head: { stored: plan.stored, written } };
@@ -71,13 +72,7 @@ export function store(
   }
   const updating = plan.type === 'none' && plan.removal ? undefined : updateByHead(ctx, cached, origin);
   if (updating) executionCtx.waitUntil(updating);
-  const isBypass = cached.type === 'bypass' && cached.reason === BYPASS.reason;
-  const isUnleased =
-    isBypass || (cached.type === 'forward' && cached.lease === null && cached.fetch !== undefined);
-  const hasBackgroundFill = backgroundFill?.detail === 'whole-follows';
-  const unleased = isUnleased
-    ? shareUnleased(ctx, cached.fetch, origin, { isBypass, hasBackgroundFill })
-    : null;
+  const unleased = shareUnleased(ctx, cached, origin, backgroundFill?.detail === 'whole-follows');
   const keep = filling ?? unleased?.keep ?? null;
   const onEnd = (end: BodyEnd): Promise<void> | undefined => {
     done(bodyFault(end, response.bodyBytes));
@@ -139,15 +134,12 @@ export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale
   );
   if (plan.type === 'none') {
     buffered.close();
-    releaseLeaseInBackground(ctx, cached);
+    releaseLease(ctx, cached);
     return false;
   }
   shareFill(ctx, plan, buffered.body);
-  const filled = finishFill(
-    ctx,
-    { ...plan, hasNews: recordVerdict(ctx, 'shared', { vary: varyNamesOf([stored]) }) },
-    { type: 'complete', bytes: buffered.segments },
-  );
+  const hasNews = recordVerdict(ctx, 'shared', { vary: varyNamesOf([stored]) });
+  const filled = finishFill(ctx, { ...plan, hasNews }, { type: 'complete', bytes: buffered.segments });
   if (filled) ctx.executionCtx.waitUntil(filled.finally(buffered.close));
   return true;
 }

@@ -17,7 +17,7 @@ import { selectPool } from '../../attempts/select-pool.ts';
 import { cancelBody } from '../../origin/first-bytes.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { CacheForward } from '../cache-result.ts';
-import { releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { releaseLease } from '../coalescing/lease.ts';
 import { exchangeOf } from '../exchange.ts';
 import { purgeKeys } from '../shard/purge-keys.ts';
 
@@ -44,7 +44,7 @@ export function abandonFill(
   const isReplaced = superseding === 'replaced';
   // A purge revokes the lease. If that were released first, a waiting request would revalidate the same response again.
   if (!isReplaced || cached.hasFreshVariant)
-    releaseLeaseInBackground(ctx, { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null });
+    releaseLease(ctx, { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null });
   if (stored === undefined || superseding === 'unaffected') return undefined;
   // Of requests that go in parallel, the one with the lease confirms.
   if (!isReplaced && cached.reason === 'fetch-under-way') return undefined;

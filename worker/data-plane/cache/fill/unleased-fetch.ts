@@ -2,7 +2,6 @@
 // of purges, but a fetch reflects those that were confirmed before it began. So without a shard, the response also stays
 // in the isolate's memory for the staleness bound (the longest time that a purge may go unnoticed).
 
-import type { LocalFetch } from '../../../../core/cache/coalescing/local-fetch.ts';
 import { lengthOf } from '../../../../core/cache/coalescing/segments.ts';
 import { WINDOW_BYTES } from '../../../../core/cache/coalescing/shared-body.ts';
 import { RANGES_APART } from '../../../../core/cache/coalescing/wait.ts';
@@ -14,8 +13,9 @@ import { concat } from '../../../../core/concat.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { BOUND_MS } from '../../../../core/replication/state/limits.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
-import type { BodyEnd, BufferOptions } from '../../bodies/body-source.ts';
+import type { BodyEnd } from '../../bodies/body-source.ts';
 import type { RequestContext } from '../../request/request-context.ts';
+import type { Miss } from '../cache-result.ts';
 import { endFetch, shareResponse } from '../coalescing/outcome.ts';
 import { exchangeOf } from '../exchange.ts';
 import { bufferOptionsFor, recordResponse } from './fill.ts';
@@ -30,40 +30,28 @@ export function reuseMsOf({ snapshot }: RequestContext): number {
   return Math.min(snapshot.config.staleness.boundMs, BOUND_MS);
 }
 
-export interface UnleasedSharing {
-  readonly keep: BufferOptions;
-  /** The body stays in memory until the promise resolves. */
-  finish(end: BodyEnd): Promise<void>;
-}
-
-/** Returns null if the response can serve no other request. */
-export function shareUnleased(
-  ctx: RequestContext,
-  fetch: LocalFetch | undefined,
-  origin: OriginResult,
-  { isBypass, hasBackgroundFill }: { readonly isBypass: boolean; readonly hasBackgroundFill: boolean },
-): UnleasedSharing | null {
+/** Returns null if the response can serve no other request. Its body stays in memory until `finish` resolves. */
+export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult, wholeFollows: boolean) {
+  const { fetch } = miss;
+  const isBypass = miss.type === 'bypass' && miss.reason === BYPASS.reason;
+  if (!isBypass && !(miss.type === 'forward' && miss.lease === null && fetch)) return null;
   const { edge, snapshot, route, method, fields } = ctx;
   const { response, receivedAt } = origin;
   const { key } = ctx.keyedUrl;
   const isHead = method === 'HEAD';
-  const keyParts = withFallback(
-    [...ctx.keyPartsBy(fields), ...(isHead ? [HEAD_PART] : [])],
-    ctx.fallbackNameOf(origin.pool),
-  );
+  const ownParts = [...ctx.keyPartsBy(fields), ...(isHead ? [HEAD_PART] : [])];
+  const keyParts = withFallback(ownParts, ctx.fallbackNameOf(origin.pool));
   const exchange = { ...exchangeOf(ctx, origin, isHead ? withoutRange(fields) : fields, 'GET'), keyParts };
   const decision = decideStorable(exchange, route.cache);
   const stored = decision.type === 'storable' ? decision.stored : null;
   const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
-  const isReusable =
-    isFresh &&
-    fits &&
-    (stored.part === null || (response.bodyBytes !== null && canServe(stored, ctx, receivedAt)));
+  const isAsRequested = !stored?.part || (response.bodyBytes !== null && canServe(stored, ctx, receivedAt));
+  const isReusable = isFresh && fits && isAsRequested;
   const refusal = decision.type === 'not-stored' ? decision.reason : 'not-reusable';
   recordResponse(ctx, exchange, isReusable ? null : refusal, null);
   if (!isReusable || fetch === undefined) return null;
-  if (stored.part !== null && !hasBackgroundFill)
+  if (stored.part !== null && !wholeFollows)
     edge.urls.open(key, edge.now()).hold(RANGES_APART, RANGES_APART_MS, edge.now());
   return {
     keep: bufferOptionsFor(ctx, origin, {
@@ -71,21 +59,13 @@ export function shareUnleased(
       onProgress() {},
       onCopyDropped() {},
     }),
-    finish(end) {
-      const received =
-        isBypass && allowsCopies(route.cache.consistency) && end.type === 'complete' ? end.bytes : null;
-      if (
-        received !== null &&
-        (lengthOf(received) <= WINDOW_BYTES || edge.budget.hasCapacity(lengthOf(received)))
-      ) {
-        const { beganAt } = fetch;
-        const copy = {
-          stored,
-          body: concat(received),
-          requestedAt: beganAt,
-          usableUntil: beganAt + reuseMsOf(ctx),
-        };
-        edge.memory(snapshot.config.l1.bytesMax).store(key, copy, edge.now());
+    finish(end: BodyEnd): Promise<void> {
+      const body = isBypass && allowsCopies(route.cache.consistency) && end.type === 'complete' && end.bytes;
+      if (body && (lengthOf(body) <= WINDOW_BYTES || edge.budget.hasCapacity(lengthOf(body)))) {
+        const times = { requestedAt: fetch.beganAt, usableUntil: fetch.beganAt + reuseMsOf(ctx) };
+        edge
+          .memory(snapshot.config.l1.bytesMax)
+          .store(key, { stored, body: concat(body), ...times }, edge.now());
       }
       return endFetch(ctx, fetch);
     },

@@ -17,12 +17,7 @@ import { cancelBody } from '../../origin/first-bytes.ts';
 import { type EdgeError, isOperatorOnly } from '../../request/edge-error.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import type { CacheForward, StaleEntry } from '../cache-result.ts';
-import {
-  fetchUnderLease,
-  fieldsToFill,
-  markUnconditional,
-  releaseLeaseInBackground,
-} from '../coalescing/lease.ts';
+import { fetchUnderLease, fieldsToFill, markUnconditional, releaseLease } from '../coalescing/lease.ts';
 import { knownVerdict } from '../coalescing/outcome.ts';
 import { type FromStale, openStale } from './from-stale.ts';
 
@@ -91,7 +86,7 @@ async function serveStaleOnError(
   const decision = actionOn(ctx, stale, failure);
   const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   if (body !== null) {
-    releaseLeaseInBackground(ctx, cached, pool.name);
+    releaseLease(ctx, cached, pool.name);
     if (outcome.type === 'responded') {
       outcome.done();
       cancelBody(outcome.response, outcome.first);
@@ -103,7 +98,7 @@ async function serveStaleOnError(
   }
   discard(stale.body);
   if (outcome.type === 'responded') return outcome;
-  releaseLeaseInBackground(ctx, cached, pool.name);
+  releaseLease(ctx, cached, pool.name);
   return decision === 'cannot-revalidate' && isOperatorOnly(outcome.error.code)
     ? cannotRevalidate(outcome.error)
     : outcome;

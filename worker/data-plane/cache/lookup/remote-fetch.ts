@@ -15,17 +15,15 @@ import {
 } from '../../../../core/cache/coalescing/notice.ts';
 import { isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
 import { PAUSE_MS, type Waiter } from '../../../../core/cache/coalescing/wait.ts';
-import { fetchIdOf } from '../../../../core/leases/lease.ts';
-import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
+import { type FillToken, fetchIdOf } from '../../../../core/leases/lease.ts';
 import { HOLD_MS } from '../../../../core/replication/reads/held-lookups.ts';
-import type { FillToken } from '../../../../core/replication/state/commands.ts';
 import { discard } from '../../../../runtime/discard.ts';
 import { winsElection } from '../../../../runtime/election.ts';
 import { sleep, within } from '../../../../runtime/waiting.ts';
 import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { CacheResult } from '../cache-result.ts';
 import { knownVerdict, sharingRequestOf } from '../coalescing/outcome.ts';
-import { contestedVary, lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
+import { contestedVary, lookUpInDatacenter, usesDatacenter } from '../copies/datacenter-lookup.ts';
 import type { ShardMiss, ShardQuery } from './shard-query.ts';
 
 /** The duration of one held lookup, plus the round trip to the shard. */
@@ -112,11 +110,8 @@ export class RemoteFetch {
     await sleep(noticePauseMs(this.#polls++) ?? 0);
     if (await this.isAwaitedNearby()) return { type: 'poll' };
     const hit = await lookUpInDatacenter(this.#query.ctx, this.#query.keyed);
-    return (
-      hit ?? {
-        type: this.#contested && !this.#isStopped && (await this.isAwaitedNearby(true)) ? 'poll' : 'ended',
-      }
-    );
+    if (hit !== null || !this.#contested || this.#isStopped) return hit ?? { type: 'ended' };
+    return { type: (await this.isAwaitedNearby(true)) ? 'poll' : 'ended' };
   }
 
   async #awaitFill(token: FillToken): Promise<Watched> {
@@ -161,21 +156,11 @@ export class RemoteFetch {
 
   #write(notice: Notice | null, seconds: number): Promise<void> {
     const { ctx, keyed } = this.#query;
-    return ctx.edge.platformCache.leaveNotice(
-      keyed.key,
-      'awaited',
-      notice ? JSON.stringify(notice) : '',
-      seconds,
-      this.#name,
-    );
+    const text = notice ? JSON.stringify(notice) : '';
+    return ctx.edge.platformCache.leaveNotice(keyed.key, 'awaited', text, seconds, this.#name);
   }
 
   #sharesCopies(): boolean {
-    const { ctx } = this.#query;
-    return (
-      ctx.edge.platformCache.isAvailable &&
-      allowsCopies(ctx.route.cache.consistency) &&
-      !isUnshared(knownVerdict(ctx))
-    );
+    return usesDatacenter(this.#query.ctx) && !isUnshared(knownVerdict(this.#query.ctx));
   }
 }

@@ -1,12 +1,11 @@
 // Looks a request up after a miss in the isolate's memory: in the data center's cache, then in the shard. A miss goes on
 // to request coalescing (wait-loop.ts), for which a hit does not pay.
-import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { speculativeLookups } from '../../request/speculative-result.ts';
 import type { CacheHit, CacheResult, KeyedLookup } from '../cache-result.ts';
 import { staleWhileOtherRevalidates } from '../coalescing/stale-turns.ts';
-import { lookUpInDatacenter } from '../copies/datacenter-lookup.ts';
+import { lookUpInDatacenter, usesDatacenter } from '../copies/datacenter-lookup.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
 import { adoptRenewal } from '../copies/renew-copies.ts';
 import { retryInvalidations } from '../shard/purge-keys.ts';
@@ -15,7 +14,7 @@ import { ShardQuery } from './shard-query.ts';
 import { mayFollow, waiterOf, waitForFetch } from './wait-loop.ts';
 
 export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheResult> {
-  const { edge, route } = ctx;
+  const { edge } = ctx;
   retryInvalidations(ctx);
   const query = new ShardQuery(ctx, keyed);
   const early = speculativeLookups.get(ctx.state);
@@ -26,12 +25,7 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   let remote: RemoteFetch | undefined;
   try {
     // The request's flight has checked the data center's cache already.
-    if (
-      !isDirect &&
-      !waiter?.flight &&
-      edge.platformCache.isAvailable &&
-      allowsCopies(route.cache.consistency)
-    ) {
+    if (!isDirect && !waiter?.flight && usesDatacenter(ctx)) {
       const copy = await lookUpAmongNeighbors(ctx, keyed);
       if (copy !== null) return copy;
       remote = new RemoteFetch(query);

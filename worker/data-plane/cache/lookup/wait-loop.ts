@@ -14,7 +14,6 @@ import {
 } from '../../../../core/cache/coalescing/wait.ts';
 import type { WaitOutcome } from '../../../../core/cache/coalescing/wait-outcomes.ts';
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
-import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
@@ -22,7 +21,7 @@ import type { Lookup } from '../../../shards/cache-client.ts';
 import { SharedBodyReader } from '../../bodies/send-shared.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { type CacheForward, type CacheHit, type CacheResult, discardBodies } from '../cache-result.ts';
-import { holdsLease, releaseLeaseInBackground } from '../coalescing/lease.ts';
+import { holdsLease, releaseLease } from '../coalescing/lease.ts';
 import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
 import { BYPASS, HEAD_PART, reuseMsOf } from '../fill/unleased-fetch.ts';
@@ -68,7 +67,7 @@ export async function waitForFetch(
     switch (action.type) {
       case 'join':
         if (action.fetch.position !== null) advanceBookmark(ctx, action.fetch.position);
-        return conclude(hitOf(ctx, action.response), 'shared');
+        return conclude(hitOf(ctx, opened(ctx, action.response)), 'shared');
       case 'look-up':
         news = await query.send(action.terms);
         break;
@@ -98,20 +97,11 @@ export function waiterOf({ ctx, keyed, ticket }: ShardQuery, follows: boolean): 
   const fit = (response: SharedResponse, nowMs: number) => {
     const isOfHead = method === 'HEAD' && response.stored.keyParts.includes(HEAD_PART);
     const keyParts = isOfHead ? [...keyed.keyParts, HEAD_PART] : keyed.keyParts;
-    const fallback = ctx.currentFallbackPool();
-    return fitOf(
-      response,
-      { method, fields, keyParts, isAlias, fallback, validatedAfter: startedAt },
-      route.cache,
-      nowMs,
-    );
+    const request = { method, fields, keyParts, isAlias, fallback: ctx.currentFallbackPool() };
+    return fitOf(response, { ...request, validatedAfter: startedAt }, route.cache, nowMs);
   };
   const request = sharingRequestOf(ctx);
-  return newWaiter(
-    { urls: edge.urls, key, ticket, arrivedAt, request, mayWait: true, acceptsAfter, fit },
-    follows,
-    arrivedAt,
-  );
+  return newWaiter({ urls: edge.urls, key, ticket, arrivedAt, request, acceptsAfter, fit }, follows);
 }
 
 function findCopy({ ctx, keyed }: ShardQuery): CacheHit | null {
@@ -130,7 +120,8 @@ function learnFromMiss(query: ShardQuery, waiter: Waiter, { found }: ShardMiss):
   const nowMs = ctx.edge.now();
   const url = ctx.edge.urls.open(result.key, nowMs);
   const sample = result.stale?.stored ?? result.sibling;
-  if (!url.isBusy(nowMs)) url.forgetVary();
+  // The origin may have changed its Vary.
+  if (!url.isBusy(nowMs)) url.regroup([]);
   if (sample) url.learnFrom(sample);
   if (verdict) url.remember(verdict, nowMs);
   // Whatever the clocks say, the response that the request has just refused is too old.
@@ -154,11 +145,7 @@ function isWorthWaitingFor(ctx: RequestContext, { reason, stale }: CacheForward)
   return isPartialRequest(ctx) ? holdsLease(ctx) && PLAIN_REASONS.has(reason) : !OWN_REASONS.has(reason);
 }
 
-function staleUseOf(
-  ctx: RequestContext,
-  { stale, part, forward }: CacheForward,
-  { failedPool }: Lookup,
-): MissEvent['stale'] {
+function staleUseOf(ctx: RequestContext, { stale, part, forward }: CacheForward, { failedPool }: Lookup) {
   if (stale === null) return part === null ? 'none' : 'forbidden';
   const { edge, route } = ctx;
   const action = decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache);
@@ -178,22 +165,17 @@ function missOf(query: ShardQuery, waiter: Waiter, { found }: ShardMiss, fetch?:
 function staleOf(ctx: RequestContext, miss: CacheForward | undefined, refreshes: boolean): CacheResult {
   if (!miss?.stale) throw new Error('Cannot serve a stale response that the shard has not sent');
   const { key, lease, hasFreshVariant, stale } = miss;
-  if (refreshes && lease !== null)
-    return { ...stale, ...hitFields(ctx, stale.stored), refresh: { key, lease, hasFreshVariant } };
-  releaseLeaseInBackground(ctx, miss);
+  if (refreshes && lease !== null) return { ...hitOf(ctx, stale), refresh: { key, lease, hasFreshVariant } };
+  releaseLease(ctx, miss);
   return { ...miss, lease: null, skipsOrigin: true };
 }
 
-function hitOf(ctx: RequestContext, { stored, body }: SharedResponse): CacheHit {
-  if (body instanceof Uint8Array) return { ...hitFields(ctx, stored), body, bodyBytes: body.byteLength };
-  return {
-    ...hitFields(ctx, stored),
-    body: new SharedBodyReader(body, ctx.edge.now),
-    bodyBytes: body.lengthBytes ?? 0,
-  };
+function opened({ edge }: RequestContext, { stored, body }: SharedResponse) {
+  if (body instanceof Uint8Array) return { stored, body, bodyBytes: body.byteLength };
+  return { stored, body: new SharedBodyReader(body, edge.now), bodyBytes: body.lengthBytes ?? 0 };
 }
 
-function hitFields({ edge }: RequestContext, stored: StoredResponse) {
-  const ttlSeconds = Math.floor((stored.freshUntilAt - edge.now()) / 1_000);
-  return { type: 'hit', stored, span: null, ttlSeconds, refresh: null } as const;
+function hitOf({ edge }: RequestContext, entry: Pick<CacheHit, 'stored' | 'body' | 'bodyBytes'>): CacheHit {
+  const ttlSeconds = Math.floor((entry.stored.freshUntilAt - edge.now()) / 1_000);
+  return { type: 'hit', ...entry, span: null, ttlSeconds, refresh: null };
 }
