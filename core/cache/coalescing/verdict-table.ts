@@ -43,7 +43,8 @@ export class VerdictTable {
     const isAlike = ({ kind, variant }: Verdict) => kind === verdict.kind && variant === verdict.variant;
     const current = this.#add(hash, verdict, nowMs).find(isAlike);
     const spentUntil = Math.max(saved.spentUntil, nowMs - BURST * SAVE_EVERY_MS) + SAVE_EVERY_MS;
-    if (current === undefined || spentUntil > nowMs) return;
+    // That a page is shared again is always saved, or its crowd would go to the origin. Its fill has cost rows anyway.
+    if (current === undefined || (spentUntil > nowMs && current.outcome !== 'shared')) return;
     const last = saved.verdicts.find(([other, one]) => other === hash && isAlike(one))?.[1];
     if (
       isWorthSaving(current)
@@ -54,7 +55,7 @@ export class VerdictTable {
     const all = [...this.#byUrl].flatMap(([url, list]) =>
       list.filter(isWorthSaving).map((one) => [url, one] as const),
     );
-    this.#saved = { spentUntil, verdicts: all.slice(-SAVED_MAX) };
+    this.#saved = { spentUntil: Math.min(spentUntil, nowMs), verdicts: all.slice(-SAVED_MAX) };
     this.#storage.write(JSON.stringify(this.#saved));
   }
 

@@ -61,7 +61,6 @@ export class RemoteFetch {
 
   /** Call it when the lookup has ended. */
   stop(): void {
-    if (this.#isStopped) return;
     this.#isStopped = true;
     const { executionCtx } = this.#query.ctx;
     if (this.#pending)

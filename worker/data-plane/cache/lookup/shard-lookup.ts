@@ -23,21 +23,19 @@ export async function lookUpInShard(ctx: RequestContext, keyed: KeyedLookup): Pr
   const waiter =
     !isDirect && edge.urls.peek(keyed.key)?.isBusy(edge.now()) ? waiterOf(query, mayFollow(ctx)) : null;
   let remote: RemoteFetch | undefined;
-  try {
-    // The request's flight has checked the data center's cache already.
-    if (!isDirect && !waiter?.flight && usesDatacenter(ctx)) {
-      const copy = await lookUpAmongNeighbors(ctx, keyed);
-      if (copy !== null) return copy;
-      remote = new RemoteFetch(query);
-      if (mayFollow(ctx) && (await remote.isAwaitedNearby(true)))
-        return await waitForFetch(query, waiter, { type: 'notice' }, remote);
-    }
-    if (waiter !== null) return await waitForFetch(query, waiter, { type: 'poll' }, remote);
-    const reply = await query.send();
-    return reply.type === 'miss' ? await waitForFetch(query, null, reply, remote) : reply;
-  } finally {
-    remote?.stop();
+  // The request's flight has checked the data center's cache already.
+  if (!isDirect && !waiter?.flight && usesDatacenter(ctx)) {
+    const copy = await lookUpAmongNeighbors(ctx, keyed);
+    if (copy !== null) return copy;
+    remote = new RemoteFetch(query);
+    if (mayFollow(ctx) && (await remote.isAwaitedNearby(true)))
+      return waitForFetch(query, waiter, { type: 'notice' }, remote);
   }
+  if (waiter !== null) return waitForFetch(query, waiter, { type: 'poll' }, remote);
+  const reply = await query.send();
+  if (reply.type === 'miss') return waitForFetch(query, null, reply, remote);
+  remote?.stop();
+  return reply;
 }
 
 async function lookUpAmongNeighbors(ctx: RequestContext, keyed: KeyedLookup): Promise<CacheHit | null> {

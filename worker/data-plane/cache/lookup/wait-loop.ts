@@ -2,7 +2,7 @@
 // (core/cache/coalescing/wait.ts), until the request has a response or goes to the origin itself.
 
 import { fitOf } from '../../../../core/cache/coalescing/fit.ts';
-import type { LocalFetch, SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
+import type { SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
 import {
   endFlight,
   type MissEvent,
@@ -41,7 +41,7 @@ export async function waitForFetch(
   const waiter = known ?? waiterOf(query, false);
   let hasWaited = waiter.flight !== null;
   const conclude = (result: CacheResult, outcome: WaitOutcome): CacheResult => {
-    remote.stop();
+    if (outcome !== 'timed-out') remote.stop();
     if (!hasWaited && outcome !== 'timed-out') return result;
     ctx.state.wait = { ms: edge.now() - waiter.arrivedAt, outcome };
     return result.type === 'hit' ? { ...result, collapsed: true } : result;
@@ -57,7 +57,12 @@ export async function waitForFetch(
     if (action.type === 'serve-stale')
       return conclude(staleOf(ctx, found?.result, action.refreshes), 'stale');
     if (action.type === 'fetch') {
-      if (news.type === 'miss') return conclude(missOf(query, waiter, news, action.fetch), waiter.outcome);
+      const { outcome } = waiter;
+      const waitOn =
+        outcome === 'timed-out' ? () => waitForFetch(query, waiter, { type: 'poll' }, remote) : undefined;
+      const miss = found?.lookup.takenBy ? { ...found.result, reason: 'fetch-under-way' } : found?.result;
+      if (news.type === 'miss')
+        return conclude({ ...(miss ?? BYPASS), fetch: action.fetch, waitOn }, outcome);
       // The request is fetching already, and the overdue fetch will not serve it.
       remote.stop();
       return BYPASS;
@@ -153,13 +158,6 @@ function staleUseOf(ctx: RequestContext, { stale, part, forward }: CacheForward,
   if (failedPool === (ctx.currentFallbackPool() ?? ctx.splitPool ?? route.pool)) return 'due';
   // A client that reloads prefers waiting to the response that it has.
   return forward === 'request' ? 'forbidden' : 'permitted';
-}
-
-function missOf(query: ShardQuery, waiter: Waiter, { found }: ShardMiss, fetch?: LocalFetch): CacheResult {
-  const waitOn =
-    waiter.outcome === 'timed-out' ? () => waitForFetch(query, waiter, { type: 'poll' }) : undefined;
-  if (found?.lookup.takenBy) return { ...found.result, reason: 'fetch-under-way', waitOn };
-  return { ...(found?.result ?? BYPASS), fetch, waitOn };
 }
 
 function staleOf(ctx: RequestContext, miss: CacheForward | undefined, refreshes: boolean): CacheResult {
