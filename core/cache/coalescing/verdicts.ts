@@ -36,8 +36,8 @@ export interface Verdict {
   readonly variant: number;
   /** Set while only this client has had that outcome, so that one blocked bot sends no crowd to the origin. */
   readonly client?: number | undefined;
-  /** With `client`: the requests that were waiting at the time go to the origin all the same. */
-  readonly releasesWaiters?: boolean | undefined;
+  /** With `client`: requests with these header names that were waiting at the time go to the origin all the same. */
+  readonly released?: number | undefined;
   readonly at: number;
 }
 
@@ -56,10 +56,12 @@ export function verdictOn(
   const selects = (name: string) => name !== 'accept-encoding' && !OF_THE_CLIENT.includes(name);
   const vary = kind === SIGNED_IN ? [] : [...new Set(names)].filter(selects).sort();
   const client = mayConcernOneClient ? clientOf(request) : undefined;
-  return { outcome, kind, vary, variant: variantOf(request, vary), client, releasesWaiters, at };
+  const released = releasesWaiters ? clientOf(request, []) : undefined;
+  return { outcome, kind, vary, variant: variantOf(request, vary), client, released, at };
 }
 
-export interface Evidence extends Pick<Verdict, 'releasesWaiters'> {
+export interface Evidence {
+  readonly releasesWaiters?: boolean;
   readonly vary?: readonly string[];
   readonly mayConcernOneClient?: boolean;
 }
@@ -89,7 +91,7 @@ export function verdictFor(
       verdict.variant === variantOf(request, verdict.vary) &&
       (verdict.client === undefined ||
         verdict.client === clientOf(request) ||
-        (verdict.releasesWaiters && arrivedAt <= verdict.at)),
+        (arrivedAt <= verdict.at && verdict.released === clientOf(request, []))),
   );
   if (own !== undefined || request.form !== 'head') return own;
   return verdictFor(verdicts, { ...request, form: 'full' }, nowMs, arrivedAt);
@@ -109,8 +111,6 @@ function variantOf({ form, keyParts, fallback, isAlias, fields }: SharingRequest
 }
 
 /** Only 16 bits, because the hash is saved and must not help to guess a password. */
-function clientOf({ fields }: SharingRequest): number {
-  return (
-    hashKey(fields.map((field) => (OF_THE_CLIENT.includes(field[0]) ? field : field[0])).join()) & 0xffff
-  );
+function clientOf({ fields }: SharingRequest, valued = OF_THE_CLIENT): number {
+  return hashKey(fields.map((field) => (valued.includes(field[0]) ? field : field[0])).join()) & 0xffff;
 }
