@@ -2,18 +2,14 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { requestEdge } from '../e2e/request-edge.ts';
-import { onlyIf } from '../support/only-if.ts';
 import { startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import { hasWordPress, startWordPress } from './wordpress-site.ts';
+import { needsPackages } from './applications/servers.ts';
+import { startWordPress, WORDPRESS_PACKAGES } from './wordpress-site.ts';
 
 const HOST = 'blog.test';
 const example = JSON.parse(
   readFileSync(new URL('../../docs/examples/wordpress.json', import.meta.url), 'utf8'),
-);
-const installed = onlyIf(
-  hasWordPress,
-  "needs Debian's wordpress, its default theme, php-cli and mariadb-server",
 );
 
 const USERS = [
@@ -38,8 +34,9 @@ it.for([
     name: 'a route TTL and no cookie bypass',
     site: { routes: [{ id: 'all', pool: 'wordpress', cache: { enabled: true, defaultTtlSeconds: 600 } }] },
   },
-])('keeps personal pages personal with $name', installed, async ({ site }) => {
-  const backends = [{ id: 'web', url: await startWordPress(HOST, onTestFinished) }];
+])('keeps personal pages personal with $name', needsPackages(WORDPRESS_PACKAGES), async ({ site }) => {
+  const { url } = await startWordPress(HOST, onTestFinished);
+  const backends = [{ id: 'web', url }];
   const product = await startProduct({
     config: { ...site, pools: { wordpress: { ...example.pools.wordpress, backends } } },
   });

@@ -2,7 +2,7 @@
 import { type Browser, chromium } from 'playwright-core';
 import { programPath } from './program-path.ts';
 
-export function startBrowser(): Promise<Browser> {
+export function startBrowser(flags: readonly string[] = []): Promise<Browser> {
   return chromium.launch({
     executablePath: programPath('chromium'),
     // Chromium refuses to run as root with its sandbox.
@@ -12,6 +12,7 @@ export function startBrowser(): Promise<Browser> {
       '--disable-quic',
       '--disable-background-networking',
       '--disable-component-update',
+      ...flags,
     ],
   });
 }

@@ -33,10 +33,11 @@ const PROGRAMS = {
 
 type Program = keyof typeof PROGRAMS;
 
+export const isCi = (): boolean => !['', '0', 'false'].includes(process.env.CI ?? '');
+
 /** Options for a test or suite that calls `programPath`: `it('…', needs('nginx'), () => …)`. */
 export function needs(program: Program): TestOptions {
-  const isCi = !['', '0', 'false'].includes(process.env.CI ?? '');
-  return onlyIf((isCi && program !== 'consul') || find(program) !== null, missing(program));
+  return onlyIf((isCi() && program !== 'consul') || find(program) !== null, missing(program));
 }
 
 /** Like `needs`, but skips under CI too: for a program that CI does not install. */
