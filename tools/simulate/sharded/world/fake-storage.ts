@@ -35,6 +35,10 @@ export class ShardAdmission {
 
 export class SqliteCrawlJournal {}
 
+/** Only verdicts are kept this way, and this world has no HTTP cache. */
+export const readFact = (): null => null;
+export const writeFact = (): void => {};
+
 export class RegistrationRecord {
   readonly #at = ReplicaActor.current.at;
 
