@@ -5,19 +5,25 @@ import type { Fields } from '../http/fields.ts';
 import { isSessionCookie, sessionsBegunBy } from '../http/session-cookies.ts';
 import type { Config, Route } from './schema/schema.ts';
 
-/** `fields` are those of a response on `route`. Returns the cookie's name. */
-export function unknownSessionOf({ routes }: Config, route: Route, fields: Fields): string | undefined {
-  const names = sessionsBegunBy(fields);
-  // An origin that sends `Vary: Cookie` keeps its users apart by itself.
-  if (names.length === 0 || varyNames(fields).includes('cookie')) return undefined;
+/** True if the user whom this response signs in gets no anonymous pages. One known cookie is enough for that. */
+export function separatesSession({ routes }: Config, route: Route, fields: Fields): boolean {
   const ofSite = routes.filter(({ pool }) => pool === route.pool);
-  if (!route.cache.enabled && !ofSite.some(({ cache, match }) => cache.enabled && match.paths.length === 0))
-    return undefined;
   const known = ofSite.flatMap(({ match, cache }) => [
     ...Object.keys(match.cookies ?? {}),
     ...cache.key.cookies,
     ...(cache.sessionCookies ?? []),
   ]);
-  // One known cookie is enough for the user to bypass the cache.
-  return names.some((name) => isSessionCookie(name, known)) ? undefined : names[0];
+  return (
+    varyNames(fields).includes('cookie') ||
+    sessionsBegunBy(fields).some((name) => isSessionCookie(name, known))
+  );
+}
+
+/** `fields` are those of a response on `route`. Returns the cookie's name. */
+export function unknownSessionOf(config: Config, route: Route, fields: Fields): string | undefined {
+  const [name] = sessionsBegunBy(fields);
+  if (name === undefined || separatesSession(config, route, fields)) return undefined;
+  const cachesPages = ({ pool, cache, match }: Route) =>
+    pool === route.pool && cache.enabled && match.paths.length === 0;
+  return route.cache.enabled || config.routes.some(cachesPages) ? name : undefined;
 }

@@ -105,16 +105,20 @@ describe('a write on a route without caching', () => {
   });
 
   it.each([
-    ['/admin/login', 'old'],
-    ['/admin/comment', 'new'],
-  ])('to %s that sets a cookie redirects to the %s page', async (path, expected) => {
+    ['/admin/login', 'old', 'Cookie'],
+    ['/admin/signin', 'new', 'Accept'],
+    ['/admin/comment', 'new', 'Cookie'],
+  ])('to %s that sets a cookie redirects to the %s page, with Vary: %s', async (path, expected, vary) => {
     const page = site.page('plain');
     page.serve(response(200, 'old', FRESH));
     await page.store();
     page.serve(response(200, 'new', FRESH));
     site
       .origin()
-      .script({ on: `POST ${path}`, answer: response(302, '', `Location: ${page.path}`, 'Set-Cookie: a=1') });
+      .script({
+        on: `POST ${path}`,
+        answer: response(302, '', `Location: ${page.path}`, 'Set-Cookie: a=1', `Vary: ${vary}`),
+      });
     const { status } = await requestEdge(site.product.url, 'plain.test', { method: 'POST', path });
     expect([status, (await page.get()).body]).toEqual([302, expected]);
   });

@@ -15,7 +15,7 @@ it('serves unknown cookies, campaigns and reloads from the cache, and users thei
   const visit = (kind: Kind, headers: Visit['headers'], target = '/a'): Visit => ({ kind, target, headers });
   const visits = [
     visit('signed-in', { cookie: 'consent=1; session=ann' }),
-    visit('plain', { cookie: 'unknown=1' }),
+    visit('plain', { cookie: '_ga=1; consent=1' }),
     visit('plain', { cookie: 'other=2' }),
     visit('campaign', {}, '/a?utm_source=mail&gclid=1'),
     visit('reload', { 'cache-control': 'no-cache' }),
@@ -30,7 +30,8 @@ it('serves unknown cookies, campaigns and reloads from the cache, and users thei
   expect(fetches).toEqual({ plain: 1, 'signed-in': 2 });
   expect(verdicts.right).toBe(visits.length);
 
-  // A login form needs its CSRF cookie, which the first route would remove.
-  const explained = await product.api.explain({ url: `${product.url}/login`, method: 'POST' });
-  expect(explained.route).toBe('personal');
+  // A form needs its CSRF cookie.
+  const headers = { cookie: '_ga=1; csrftoken=1' };
+  const explained = await product.api.explain({ url: `${product.url}/login`, headers });
+  expect(explained.removed?.cookies).toEqual(['_ga']);
 });

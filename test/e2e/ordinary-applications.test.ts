@@ -193,7 +193,8 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
     expect((await send(path)).text).toBe('page');
     await waitUntil(async () => (await send(path)).cache.includes('; hit'));
     for (let i = 0; i < 5; i++) expect((await send(path)).cache).toContain('; hit');
-    await waitUntil(() => requestsFor(path) === 2);
+    // It is fresh for half of its TTL, and the next hit after that starts the revalidation.
+    await waitUntil(async () => (await send(path)).cache.includes('; hit') && requestsFor(path) === 2);
     release();
   });
 

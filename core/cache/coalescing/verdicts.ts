@@ -43,6 +43,8 @@ export interface Verdict {
 
 const TTL_MS = { shared: 300_000, uncacheable: 300_000, failed: 10_000 };
 const VERDICTS_MAX = 16;
+/** For a verdict that only releases those that wait. */
+const NO_CLIENT = -1;
 /** The kind of client stands for these in Vary, or else every visitor would have to be learned. */
 const OF_THE_CLIENT = ['cookie', 'authorization', 'user-agent', 'referer', 'x-forwarded-for'];
 
@@ -55,7 +57,7 @@ export function verdictOn(
   const { kind } = request;
   const selects = (name: string) => name !== 'accept-encoding' && !OF_THE_CLIENT.includes(name);
   const vary = kind === SIGNED_IN ? [] : [...new Set(names)].filter(selects).sort();
-  const client = mayConcernOneClient ? clientOf(request) : undefined;
+  const client = mayConcernOneClient ? clientOf(request) : releasesWaiters ? NO_CLIENT : undefined;
   const released = releasesWaiters ? clientOf(request, []) : undefined;
   return { outcome, kind, vary, variant: variantOf(request, vary), client, released, at };
 }

@@ -28,13 +28,21 @@ export function mayInvalidate(method: string): boolean {
 }
 
 /** Returns the canonical URLs whose stored responses must be invalidated. Empty for safe methods and for errors. */
-export function urlsToInvalidate({ target, method, status, fields }: UnsafeExchange): string[] {
+export function urlsToInvalidate(
+  { target, method, status, fields }: UnsafeExchange,
+  hasOwnPages = () => true,
+): string[] {
   if (!mayInvalidate(method)) return [];
   // "A non-error response is one with a 2xx (Successful) or 3xx (Redirection) status code."
   if (status < 200 || status > 399) return [];
   const urls = new Set([target.canonicalUrl]);
   // A sign-in changes its client, and not the page that it leads to. A cookie alone does not tell it from a comment.
-  if (status >= 300 && SIGN_IN_PATH.test(target.path) && fieldLines(fields, 'set-cookie').length > 0)
+  if (
+    status >= 300 &&
+    SIGN_IN_PATH.test(target.path) &&
+    fieldLines(fields, 'set-cookie').length > 0 &&
+    hasOwnPages()
+  )
     return [...urls];
   const references = [...fieldLines(fields, 'location'), ...fieldLines(fields, 'content-location')];
   for (const reference of references.slice(0, REFERENCES_MAX)) {

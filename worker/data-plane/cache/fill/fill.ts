@@ -208,7 +208,10 @@ export function recordResponse(
 ): boolean {
   // A response from a fallback pool that only a retry has reached satisfies none of the waiting requests.
   if (fallbackOf(exchange) !== ctx.currentFallbackPool())
-    return ctx.attempts?.some(({ kind }) => kind === 'retry') === true && recordVerdict(ctx, 'failed');
+    return (
+      ctx.attempts?.some(({ kind }) => kind === 'retry') === true &&
+      recordVerdict(ctx, 'failed', { releasesWaiters: true })
+    );
   const judged = judgeResponse(exchange, refusal, { cached, verdict: knownVerdict(ctx) }, ctx.route.cache);
   return judged !== null && recordVerdict(ctx, judged.outcome, judged);
 }

@@ -1,9 +1,11 @@
 // Purges the cached responses that an unsafe request (such as POST, PUT or DELETE) has changed at the origin (RFC 9111
 // §4.4, RFC 9875 §3). The request's own route need not cache: forms and admin pages usually have a route that does not.
+
 import { urlsToInvalidate } from '../../../../core/cache/purging/invalidation.ts';
 import { groupTagsToInvalidate } from '../../../../core/cache/purging/response-tags.ts';
 import { rewrittenUrls } from '../../../../core/config/routing/rewritten-urls.ts';
 import { routeTableOf } from '../../../../core/config/routing/route-table.ts';
+import { separatesSession } from '../../../../core/config/unknown-session.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { RequestContext } from '../../request/request-context.ts';
@@ -21,7 +23,7 @@ export function invalidate(
   const { request, target, forwarded, route, snapshot } = ctx;
   const { response } = origin;
   const exchange = { method: request.method, target, status: response.status, fields: response.fields };
-  const urls = urlsToInvalidate(exchange);
+  const urls = urlsToInvalidate(exchange, () => separatesSession(snapshot.config, route, response.fields));
   if (urls.length === 0) return 'nothing-to-do';
   // The origin has changed the URL that was forwarded to it, and another route may cache that.
   if (forwarded !== target) urls.push(forwarded.canonicalUrl);
