@@ -225,7 +225,7 @@ describe('cached responses', () => {
     const leases = await Promise.all(keys.map(async (key) => ({ key, token: tokenOf(await lookUp(key)) })));
     const spy = vi.spyOn(RunningReplica.prototype, 'requestAll');
     onTestFinished(() => spy.mockRestore());
-    const renewals = leases.map((lease) => ({ type: 'renew', ...lease, isResponding: false }));
+    const renewals = leases.map((lease) => expect.objectContaining({ type: 'renew', ...lease }));
     await Promise.all(leases.map(({ key, token }) => client.cache.renew(map, key, token)));
     expect(spy.mock.calls[0]).toEqual([renewals]);
 

@@ -5,7 +5,7 @@ import type { Fields } from '../../http/fields.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING, servesCoding } from '../variants.ts';
-import type { SharingRequest } from './verdicts.ts';
+import { hashOfParts, type SharingRequest } from './verdicts.ts';
 
 /** A response that shows how its URL varies. */
 export type Sample = Pick<StoredResponse, 'status' | 'fields' | 'vary'>;
@@ -19,7 +19,7 @@ export function flightIdOf(
   { form, keyParts, fallback, isReload = false }: SharingRequest,
   selecting: SelectingFields,
 ): string {
-  return hashKey(JSON.stringify([form, keyParts, fallback, isReload, selecting])).toString(36);
+  return hashKey(JSON.stringify([form, hashOfParts(keyParts), fallback, isReload, selecting])).toString(36);
 }
 
 export function varyNamesOf(samples: readonly Sample[]): string[] {

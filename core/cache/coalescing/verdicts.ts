@@ -108,8 +108,19 @@ export function isUnshared(
 /** `at` is by another isolate's clock, which may be ahead. */
 const isLive = ({ outcome, at }: Verdict, nowMs: number): boolean => Math.abs(nowMs - at) < TTL_MS[outcome];
 
+const hashes = new WeakMap<SelectingFields, number>();
+
+/** Key parts can be as long as the request's headers, so each list is hashed once. */
+export function hashOfParts(keyParts: SelectingFields): number {
+  const hash = hashes.get(keyParts) ?? hashKey(keyParts.join('\n'));
+  hashes.set(keyParts, hash);
+  return hash;
+}
+
 function variantOf({ form, keyParts, fallback, isAlias, fields }: SharingRequest, vary: readonly string[]) {
-  return hashKey(JSON.stringify([form, keyParts, fallback, isAlias, selectingFields(vary, fields)]));
+  return hashKey(
+    JSON.stringify([form, hashOfParts(keyParts), fallback, isAlias, selectingFields(vary, fields)]),
+  );
 }
 
 /** Only 16 bits, because the hash is saved and must not help to guess a password. */

@@ -14,13 +14,17 @@ import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { sleep } from '../../../../runtime/waiting.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 
+const keyPartsByFields = new WeakMap<SharingRequest['fields'], SharingRequest['keyParts']>();
+
 export function sharingRequestOf(ctx: RequestContext, isReload = false): SharingRequest {
   const { method, fields, keyedUrl } = ctx;
+  const keyParts = keyPartsByFields.get(fields) ?? ctx.keyPartsBy(fields);
+  keyPartsByFields.set(fields, keyParts);
   return {
     form: method === 'HEAD' ? 'head' : isPartialRequest(ctx) ? 'range' : 'full',
     kind: clientKindOf(ctx),
     fields,
-    keyParts: ctx.keyPartsBy(fields),
+    keyParts,
     fallback: ctx.currentFallbackPool(),
     isAlias: keyedUrl.isAlias,
     isReload,
