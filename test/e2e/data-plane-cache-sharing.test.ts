@@ -113,12 +113,10 @@ describe('a write on a route without caching', () => {
     page.serve(response(200, 'old', FRESH));
     await page.store();
     page.serve(response(200, 'new', FRESH));
-    site
-      .origin()
-      .script({
-        on: `POST ${path}`,
-        answer: response(302, '', `Location: ${page.path}`, 'Set-Cookie: a=1', `Vary: ${vary}`),
-      });
+    site.origin().script({
+      on: `POST ${path}`,
+      answer: response(302, '', `Location: ${page.path}`, 'Set-Cookie: a=1', `Vary: ${vary}`),
+    });
     const { status } = await requestEdge(site.product.url, 'plain.test', { method: 'POST', path });
     expect([status, (await page.get()).body]).toEqual([302, expected]);
   });
