@@ -22,8 +22,9 @@ export function separatesSession({ routes }: Config, route: Route, fields: Field
 /** `fields` are those of a response on `route`. Returns the cookie's name. */
 export function unknownSessionOf(config: Config, route: Route, fields: Fields): string | undefined {
   const [name] = sessionsBegunBy(fields);
-  if (name === undefined || separatesSession(config, route, fields)) return undefined;
+  if (name === undefined) return undefined;
   const cachesPages = ({ pool, cache, match }: Route) =>
     pool === route.pool && cache.enabled && match.paths.length === 0;
-  return route.cache.enabled || config.routes.some(cachesPages) ? name : undefined;
+  const isCached = route.cache.enabled || config.routes.some(cachesPages);
+  return isCached && !separatesSession(config, route, fields) ? name : undefined;
 }

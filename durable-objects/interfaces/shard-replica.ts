@@ -53,8 +53,7 @@ export interface SubmitRequest extends Addressed {
   readonly counts?: boolean;
 }
 
-/** The parameters of a cache lookup. */
-/** Earlier releases ignore the terms of the lease. */
+/** The parameters of a cache lookup. Earlier releases ignore the terms of the lease. */
 export interface LookupQuery extends Pick<LeaseTerms, 'patienceMs' | 'skips' | 'confirms'> {
   /** Canonical cache key of the URL. */
   readonly key: string;
@@ -261,7 +260,7 @@ export interface LookupResult extends Aged {
   readonly takenBy?: FillToken | null;
   /** With `lease` or `takenBy`: the pool that failed a fetch of the key shortly before that lease was granted. */
   readonly failedPool?: string;
-  /** As in the `Lease` of core/replication. Earlier releases name no lease that a purge may concern. */
+  /** As in the `Lease` of core/leases. Earlier releases name no lease that a purge may concern. */
   readonly mayBePurged?: boolean | undefined;
   readonly timing?: FetchTiming | undefined;
   readonly overtakes?: FillToken | undefined;

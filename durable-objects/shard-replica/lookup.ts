@@ -177,7 +177,7 @@ export function freeOnceSent(outcomes: readonly LookupOutcome[]): void {
   if (bodies.length > 0) setTimeout(() => bodies.forEach(free), 0);
 }
 
-/** `withLease` takes the flight off again. */
+/** `chosenFlight` is for `withLease`, and is not sent to the edge. */
 type Decided = LookupResult & { readonly chosenFlight?: ChosenFlight };
 
 function decide(

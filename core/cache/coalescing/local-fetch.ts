@@ -23,8 +23,6 @@ export interface Position {
 
 export class LocalFetch {
   readonly request: SharingRequest;
-  readonly kind: number;
-  isResponding = false;
   readonly beganAt: number;
   /** The id of its lease, for as long as the shard may confirm that no purge has overtaken it. */
   leaseId: string | null = null;
@@ -42,10 +40,17 @@ export class LocalFetch {
 
   constructor(request: SharingRequest, lastTicket: number, nowMs: number) {
     this.request = request;
-    this.kind = request.kind;
     this.servesUpTo = lastTicket;
     this.beganAt = nowMs;
     this.seenAt = nowMs;
+  }
+
+  get kind(): number {
+    return this.request.kind;
+  }
+
+  get isResponding(): boolean {
+    return this.response !== null;
   }
 
   /** True if it is worth waiting for, or its response can be read. */

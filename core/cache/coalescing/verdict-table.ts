@@ -46,12 +46,9 @@ export class VerdictTable {
     // That a page is shared again is always saved, or its crowd would go to the origin. Its fill has cost rows anyway.
     if (current === undefined || (spentUntil > nowMs && current.outcome !== 'shared')) return;
     const last = saved.verdicts.find(([other, one]) => other === hash && isAlike(one))?.[1];
-    if (
-      isWorthSaving(current)
-        ? last && last.client === current.client && current.at - last.at < SAVE_EVERY_MS
-        : !last
-    )
-      return;
+    const isRecent = last && last.client === current.client && current.at - last.at < SAVE_EVERY_MS;
+    const isUpToDate = isWorthSaving(current) ? isRecent : last === undefined;
+    if (isUpToDate) return;
     const all = [...this.#byUrl].flatMap(([url, list]) =>
       list.filter(isWorthSaving).map((one) => [url, one] as const),
     );

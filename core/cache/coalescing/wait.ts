@@ -15,7 +15,7 @@ import type { WaitOutcome } from './wait-outcomes.ts';
 
 /** At any weaker level, a replica that has not heard of a purge could confirm a fetch. */
 export const CONFIRM_LEVEL = 'linearizable';
-/** A claim that says that one range's fetch has not led to the others' being cached. */
+/** While this claim is held, only requests for the same range share a fetch. */
 export const RANGES_APART = 'ranges apart';
 /** A leader that has not polled for this long was cancelled, and a follower takes over. */
 const LEADER_TIMEOUT_MS = 300;

@@ -5,6 +5,7 @@ import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
 import { isRangeRequest } from '../bypass.ts';
+import { varyNamesOf } from '../coalescing/flight-id.ts';
 import type { UrlStates } from '../coalescing/url-state.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
@@ -97,7 +98,7 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
 
   protected override onLapse(key: string, { stored, requestedAt }: MemoryEntry, at: number): void {
     if (this.#urls.peek(key)?.lapse?.requestedAt !== requestedAt)
-      this.#urls.open(key, at).lapse = { vary: stored.vary.map(([name]) => name), requestedAt, at };
+      this.#urls.open(key, at).lapse = { vary: varyNamesOf([stored]), requestedAt, at };
   }
 
   #choose(

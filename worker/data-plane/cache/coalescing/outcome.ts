@@ -52,7 +52,7 @@ export function recordVerdict(ctx: RequestContext, outcome: Verdict['outcome'], 
 
 export function shareResponse(ctx: RequestContext, fetch: LocalFetch | undefined, response: SharedResponse) {
   if (fetch === undefined || fetch.hasEnded) return;
-  Object.assign(fetch, { response, isResponding: true, seenAt: ctx.edge.now() });
+  Object.assign(fetch, { response, seenAt: ctx.edge.now() });
   ctx.edge.urls.peek(ctx.keyedUrl.key)?.learnFrom(response.stored);
 }
 

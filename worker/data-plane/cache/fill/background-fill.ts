@@ -73,14 +73,8 @@ async function fetchFullResponse(
 ): Promise<boolean> {
   const { urls, now } = ctx.edge;
   const { key } = ctx.keyedUrl;
-  if (
-    isBypass &&
-    urls
-      .peek(key)
-      ?.fetches(now())
-      .some(({ request }) => request.form === 'full')
-  )
-    return true;
+  const running = urls.peek(key)?.fetches(now()) ?? [];
+  if (isBypass && running.some(({ request }) => request.form === 'full')) return true;
   const miss = isBypass ? BYPASS : await acquireLease(ctx, key);
   if (typeof miss === 'boolean') return miss;
   const leaseId = miss.type === 'forward' && miss.lease !== null ? fetchIdOf(miss.lease) : null;

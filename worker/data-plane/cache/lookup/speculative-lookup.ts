@@ -51,7 +51,7 @@ async function lookUpSpeculatively(
   if (mayUseCopies && lookUpInMemory(ctx, keyed, startedAt) !== null) return null;
   // The data center makes one call for such a response, and confirms the configuration sooner than a shard.
   if (mayUseCopies && contestedVary(ctx, keyed.key)) return null;
-  // What the isolate knows depends on its pools.
+  // Finding the URL's verdict needs the pools, which a guessed snapshot lacks.
   if (!isInstalledSnapshot && edge.urls.peek(keyed.key)) return null;
   if (!edge.speculativeLookups.claim(keyed.key, startedAt)) return null;
   if (mayUseCopies && (await lookUpInDatacenter(ctx, keyed)) !== null) return null;

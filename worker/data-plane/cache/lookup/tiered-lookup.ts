@@ -11,6 +11,7 @@ import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
 import { within } from '../../../../runtime/waiting.ts';
 import { hasBody, type RequestContext } from '../../request/request-context.ts';
 import type { CacheResult, KeyedLookup } from '../cache-result.ts';
+import { usesDatacenter } from '../copies/datacenter-lookup.ts';
 import { keepWarm } from '../copies/keep-warm.ts';
 import { heldBytesMax } from '../copies/large-copies.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
@@ -58,17 +59,16 @@ export function bypassOf(ctx: RequestContext): CacheResult | null {
 }
 
 export function keyedLookupOf(ctx: RequestContext): KeyedLookup {
-  const { edge, snapshot, ownFields, route } = ctx;
+  const { snapshot, ownFields, route } = ctx;
   const { headers } = route.cache.key;
   // Few keys contain headers, and hardly any of those depends on the client, so the cheaper fields are enough.
   const keyedBy = headers.length > 0 && headers.some(dependsOnClient) ? ctx.fields : ownFields;
-  const usesChunks = edge.platformCache.isAvailable && allowsCopies(route.cache.consistency);
   return {
     key: ctx.keyedUrl.key,
     keyParts: ctx.keyPartsBy(keyedBy),
     isAlias: ctx.keyedUrl.isAlias,
     policy: reusePolicyOf(ctx),
-    chunksAbove: usesChunks ? heldBytesMax(snapshot.config.l1) : undefined,
+    chunksAbove: usesDatacenter(ctx) ? heldBytesMax(snapshot.config.l1) : undefined,
   };
 }
 
