@@ -9,8 +9,8 @@ const BACKOFF = 3;
 export const PATIENCE_MAX = 10;
 const SLOW_PAGE_MARGIN = 1.25;
 /**
- * Behind hundreds of others, a fetch is late because of the load, and a second one would add to it. So each one beyond
- * the usual delays that (`npm run bench -- overload --scenario purge-all`).
+ * Behind hundreds of others, a fetch is late because of the load, and overtaking it would add to that load. So it gets
+ * at least `delayMs` for each fetch of its shard beyond `usual` (`npm run bench -- overload --scenario purge-all`).
  */
 const BACKLOG = { usual: 100, delayMs: 30 };
 

@@ -68,7 +68,10 @@ export async function serveTestPage(
 
 function edgeForPage(edge: Edge, real: EdgeSnapshot, origin: Service, { pools, routes }: Config): Edge {
   const snapshot = { ...real, config: { ...real.config, pools, routes }, routedSince: undefined };
-  const snapshots: Partial<SnapshotSource> = {
+  const snapshots: Pick<
+    SnapshotSource,
+    'forRouting' | 'peek' | 'checkAhead' | 'resetAgeLimits' | 'observeVersions'
+  > = {
     forRouting: () => snapshot,
     peek: () => snapshot,
     checkAhead: (...args) => edge.snapshots.checkAhead(...args),
