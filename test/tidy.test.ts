@@ -88,6 +88,12 @@ describe('the checks detect violations', () => {
   const rulesBroken = (path: string, code: string) =>
     lintFile({ path, text: `// Planted.\n${code}\n` }).map((finding) => finding.rule);
 
+  it('refuses a function that would keep its request until a full garbage collection', () => {
+    const path = 'worker/data-plane/planted.ts';
+    expect(rulesBroken(path, 'handle.cancel = () => stop();')).toEqual(['pretenured']);
+    expect(rulesBroken(path, 'handle.onCancel(() => stop());')).toEqual([]);
+  });
+
   it('refuses an import against the dependency direction', () => {
     expect(rulesBroken('core/cache/planted.ts', "import { env } from '../../worker/env.ts';")).toEqual([
       'arrow',

@@ -155,6 +155,12 @@ function conventionViolations(file: SourceFile): Finding[] {
     refuse('name', 'not kebab-case');
   if (!/^(#!.*\n)?(\/\/|\/\*)/.test(file.text))
     refuse('header', 'no comment at the top says what the file is for');
+  const assignedFunction = /\.#?\w+ = (async )?(\([^)]*\)(: [^=]+)? =>|function\b)/;
+  if (file.path.startsWith('worker/data-plane/') && assignedFunction.test(withoutComments(file.text)))
+    refuse(
+      'pretenured',
+      'V8 allocates a function literal that is assigned to a property in its old generation',
+    );
   if (file.path.startsWith('test/') && !/\btidy\b/.test(file.path)) {
     const code = withoutComments(file.text);
     if (/node:timers\/promises|\bscheduler\.wait\b|setTimeout\((resolve|r|done)\b/.test(code)) {

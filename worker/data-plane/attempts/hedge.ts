@@ -8,7 +8,7 @@ import { cancelBody } from '../origin/first-bytes.ts';
 import { fallbackAfter } from '../pools/choose-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import {
-  type CancelHandle,
+  CancelHandle,
   makeAttempt,
   type OriginAttempt,
   type OutboundRequest,
@@ -53,9 +53,8 @@ export function makeHedgedAttempt(
   function start(permit: Permit, as: OriginAttempt['kind']): void {
     const position = as === 'hedge' ? tried.push(permit.index) : tried.length;
     const mayLeave = () => running.has(handle) && tried.length === position && position < triedMax;
-    const handle: CancelHandle = {
-      cancel() {},
-      escape: mayEscape
+    const handle: CancelHandle = new CancelHandle(
+      mayEscape
         ? {
             hedge() {
               const other = mayLeave() ? acquireEscapePermit(ctx, pool, tried) : null;
@@ -65,7 +64,7 @@ export function makeHedgedAttempt(
               mayLeave() && fallbackAfter(ctx.edge, ctx, pool, tried, ctx.edge.now()) !== null,
           }
         : null,
-    };
+    );
     running.add(handle);
     makeAttempt(ctx, pool, permit, outbound, as, handle)
       .then((attempt) => {

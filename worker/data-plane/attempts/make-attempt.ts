@@ -75,11 +75,20 @@ export interface OutboundRequest {
 }
 
 /** Lets a hedged attempt be cancelled while it waits for its response headers. */
-export interface CancelHandle {
+export class CancelHandle {
   /** Set when the attempt begins. Releases the backend's permit at once. */
-  cancel(): void;
+  cancel = (): void => {};
   /** Null if the request must wait for this backend, whatever becomes of it. */
   readonly escape: Escape | null;
+
+  constructor(escapeRoute: Escape | null) {
+    this.escape = escapeRoute;
+  }
+
+  /** Assigning a function literal instead would keep the request until a full garbage collection. */
+  onCancel(listener: () => void): void {
+    this.cancel = listener;
+  }
 }
 
 /** Takes ownership of the permit, unless it rejects with an error of the edge. Null if the attempt was cancelled. */
@@ -102,25 +111,23 @@ export async function makeAttempt(
     countAttempt(ctx, pool, { backend, kind, startedAt, endedAt, end, fault });
   const controller = new AbortController();
   let isCancelled = false;
-  if (cancelHandle !== null) {
-    cancelHandle.cancel = () => {
-      isCancelled = true;
-      controller.abort();
-      const endedAt = edge.now();
-      const elapsedMs = endedAt - startedAt;
-      release();
-      backend.state.meter.recordLostRace(elapsedMs, endedAt);
-      pool.state.hedgeDelay.record(backend.id, elapsedMs, endedAt);
-      leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
-      count({ type: 'given-up' }, null, endedAt);
-      const record = { backend: backend.id, kind, startedAt, endedAt, status: null } as const;
-      ctx.recordAttempt({
-        ...record,
-        outcome: 'given-up',
-        next: { type: 'last', because: 'other-quicker' },
-      });
-    };
-  }
+  cancelHandle?.onCancel(() => {
+    isCancelled = true;
+    controller.abort();
+    const endedAt = edge.now();
+    const elapsedMs = endedAt - startedAt;
+    release();
+    backend.state.meter.recordLostRace(elapsedMs, endedAt);
+    pool.state.hedgeDelay.record(backend.id, elapsedMs, endedAt);
+    leaveCircuit(ctx, pool, backend, era, startedAt, 'edge-error');
+    count({ type: 'given-up' }, null, endedAt);
+    const record = { backend: backend.id, kind, startedAt, endedAt, status: null } as const;
+    ctx.recordAttempt({
+      ...record,
+      outcome: 'given-up',
+      next: { type: 'last', because: 'other-quicker' },
+    });
+  });
   const limitMs = Math.max(1, Math.min(attemptMs, firstByteMs, deadlineAt - startedAt));
   // The time of a streamed upload says nothing about the backend.
   const isWatched = !(body instanceof ReadableStream);
@@ -185,7 +192,7 @@ export async function makeAttempt(
     release();
     const isSkipped = panic === null && isPassedOver(ctx.snapshot, pool, backend.id, endedAt);
     // The attempt has ended, so it can no longer be cancelled.
-    if (cancelHandle !== null) cancelHandle.cancel = () => {};
+    cancelHandle?.onCancel(() => {});
     const explained = {
       ...(await explainFailure(ctx, pool, backend, end, limitMs)),
       isPassedOver: isSkipped,
@@ -241,13 +248,13 @@ export async function makeAttempt(
     return count(failure, fault, edge.now());
   }
   if (!isBodyComplete(response, first)) markLongRunning();
-  const times = { requestedAt: startedAt, receivedAt: endedAt };
   const result: OriginResult = {
     type: 'responded',
     response,
     pool,
     backend,
-    ...times,
+    requestedAt: startedAt,
+    receivedAt: endedAt,
     first,
     isRefused,
     done,

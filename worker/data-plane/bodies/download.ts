@@ -27,12 +27,11 @@ export function stallMsOf({ idleMs }: Client): number {
 
 export class Download {
   readonly readable: ReadableStream<Uint8Array>;
-  /** Called once, when the client leaves or stalls, or the body is aborted. */
-  onBreak = (): void => {};
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #client: ClientWriter;
   readonly #recipient: Client;
   #isBroken = false;
+  #onBreak = (): void => {};
 
   constructor(client: Client, lengthBytes: number | null) {
     const pipe = lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
@@ -51,6 +50,11 @@ export class Download {
     return this.#isBroken;
   }
 
+  /** Replaces the listener that is called once, when the client leaves or stalls, or the body is aborted. */
+  onBreak(listener: () => void): void {
+    this.#onBreak = listener;
+  }
+
   /** Resolves when the client has taken the bytes, or the download is broken. */
   async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers, step = WRITE_BYTES_MAX): Promise<void> {
     this.#recipient.onPaused(true);
@@ -62,7 +66,7 @@ export class Download {
 
   /** Sends the next `bytes` of `source`, or all that is left, and ends both. Returns why `source` broke off, if it did. */
   async finishFrom(source: BodySource, bytes = Number.POSITIVE_INFINITY): Promise<Truncation | undefined> {
-    this.onBreak = () => source.cancel();
+    this.onBreak(() => source.cancel());
     let cause: Truncation | undefined;
     for (let left = bytes; left > 0 && !this.#isBroken; ) {
       const piece = await source.next();
@@ -94,7 +98,7 @@ export class Download {
     if (this.#isBroken) return;
     this.#isBroken = true;
     this.#writer.abort(new Error(`Response body aborted: ${why}`)).catch(() => {});
-    this.onBreak();
+    this.#onBreak();
   }
 
   readonly #fail = (cause: unknown): void =>

@@ -43,7 +43,7 @@ export function relayComplete(
 }
 
 async function relay({ onEnd }: RelayOptions, source: BodySource, download: Download): Promise<void> {
-  download.onBreak = () => source.cancel();
+  download.onBreak(() => source.cancel());
   while (!download.isBroken) {
     const piece = await source.next();
     if (download.isBroken) break;

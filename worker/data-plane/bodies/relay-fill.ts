@@ -70,7 +70,7 @@ export async function relayFill(
     return CLIENT_LEFT;
   }
 
-  download.onBreak = arrived.wake;
+  download.onBreak(arrived.wake);
   const sent = sendShared(body, ownReader, download, {
     now,
     client,
