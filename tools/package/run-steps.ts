@@ -1,7 +1,9 @@
 // Runs steps in turn and records each result with its commit, so that an interrupted or failed run can be resumed.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { run } from '../bench/harness/child.ts';
 
 export interface Step {
   readonly name: string;
@@ -22,7 +24,11 @@ function hasPassed(record: string, commit: string, { name }: Step): boolean {
 }
 
 /** Runs the steps that have not passed on this commit, also after one has failed. True if all have passed. */
-export function runSteps(checkout: string, steps: readonly Step[], print: (line: string) => void): boolean {
+export async function runSteps(
+  checkout: string,
+  steps: readonly Step[],
+  print: (line: string) => void,
+): Promise<boolean> {
   const record = join(checkout, RECORD_FILE);
   const commit = cleanCommit(checkout);
   if (commit === null) print('The checkout has uncommitted changes, so no step is skipped or recorded.');
@@ -36,10 +42,10 @@ export function runSteps(checkout: string, steps: readonly Step[], print: (line:
     print(`${step.name}: ${step.command.join(' ')}`);
     const startedAt = performance.now();
     const env = { ...process.env, CI: 'true' };
-    const { status, error } = spawnSync(program, args, { cwd: checkout, env, stdio: 'inherit' });
+    const [status] = await once(run(program, args, { cwd: checkout, env, stdio: 'inherit' }), 'exit');
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     const result = status === 0 ? 'passed' : 'failed';
-    print(`${step.name}: ${result} after ${seconds} s${error ? `: ${error.message}` : ''}`);
+    print(`${step.name}: ${result} after ${seconds} s`);
     if (status !== 0) failed.push(step.name);
     if (commit === null) continue;
     if (cleanCommit(checkout) !== commit) {

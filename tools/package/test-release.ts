@@ -33,4 +33,5 @@ if (unknown !== undefined) {
   console.error(`There is no step "${unknown}", only: ${STEPS.map(({ name }) => name).join(' ')}`);
   process.exit(1);
 }
-process.exitCode = runSteps(repository, names.length > 0 ? names.flatMap(named) : STEPS, console.log) ? 0 : 1;
+const steps = names.length > 0 ? names.flatMap(named) : STEPS;
+process.exitCode = (await runSteps(repository, steps, console.log)) ? 0 : 1;

@@ -23,7 +23,7 @@ beforeEach(() => {
 afterEach(() => rmSync(checkout, { recursive: true, force: true }));
 
 /** Runs the steps a, b and c, of which b runs the given command. */
-function run(ofB = 'true') {
+async function run(ofB = 'true') {
   writeFileSync(join(checkout, 'ran.log'), '');
   const steps = ['a', 'b', 'c'].map(
     (name): Step => ({
@@ -31,13 +31,13 @@ function run(ofB = 'true') {
       command: ['sh', '-c', `printf ${name} >> ran.log; ${name === 'b' ? ofB : 'test "$CI" = true'}`],
     }),
   );
-  return { passed: runSteps(checkout, steps, () => {}), ran: read('ran.log') };
+  return { passed: await runSteps(checkout, steps, () => {}), ran: read('ran.log') };
 }
 
-it.each(['false', 'kill -9 $$'])('continues after `%s`, and repeats only that step', (failure) => {
-  expect(run(failure)).toEqual({ passed: false, ran: 'abc' });
-  expect(run()).toEqual({ passed: true, ran: 'b' });
-  expect(run()).toEqual({ passed: true, ran: '' });
+it.each(['false', 'kill -9 $$'])('continues after `%s`, and repeats only that step', async (failure) => {
+  expect(await run(failure)).toEqual({ passed: false, ran: 'abc' });
+  expect(await run()).toEqual({ passed: true, ran: 'b' });
+  expect(await run()).toEqual({ passed: true, ran: '' });
   const commit = shell('git rev-parse HEAD');
   const lines = read(RECORD_FILE).trim().split('\n');
   expect(lines.map((line) => line.split('\t', 3).join(' '))).toEqual(
@@ -45,23 +45,38 @@ it.each(['false', 'kill -9 $$'])('continues after `%s`, and repeats only that st
   );
 });
 
-it.each([COMMIT, 'echo >> .gitignore', 'touch new.ts'])('repeats everything after `%s`', (change) => {
-  run();
+it.each([COMMIT, 'echo >> .gitignore', 'touch new.ts'])('repeats everything after `%s`', async (change) => {
+  await run();
   shell(change);
-  expect(run()).toEqual({ passed: true, ran: 'abc' });
+  expect(await run()).toEqual({ passed: true, ran: 'abc' });
 });
 
-it('does not credit a commit with what passed on uncommitted changes', () => {
+it('does not credit a commit with what passed on uncommitted changes', async () => {
   shell('touch new.ts');
-  run();
+  await run();
   shell('rm new.ts');
-  expect(run().ran).toBe('abc');
+  expect((await run()).ran).toBe('abc');
 });
 
-it('stops if the source changes during a step', () => {
-  expect(run('touch new.ts')).toEqual({ passed: false, ran: 'ab' });
+it('stops if the source changes during a step', async () => {
+  expect(await run('touch new.ts')).toEqual({ passed: false, ran: 'ab' });
   shell('rm new.ts');
-  expect(run().ran).toBe('bc');
+  expect((await run()).ran).toBe('bc');
+});
+
+it.each(['INT', 'TERM'])('stops at SIG%s, and ends the step that is running', (signal) => {
+  const steps = [
+    `trap 'echo ended; exit' TERM; kill -${signal} $PPID; for i in $(seq 300); do sleep 1; done`,
+    'echo next',
+  ];
+  const script = `import { runSteps } from './tools/package/run-steps.ts';
+    const [, checkout, ...steps] = process.argv;
+    await runSteps(checkout, steps.map((name) => ({ name, command: ['sh', '-c', name] })), () => {});`;
+  const { status, stdout } = spawnSync(process.execPath, ['-e', script, checkout, ...steps], {
+    cwd: repository,
+    encoding: 'utf8',
+  });
+  expect([status, stdout]).toEqual([1, 'ended\n']);
 });
 
 it('refuses an unknown step, and lists the steps', () => {
