@@ -64,6 +64,10 @@ it('stops if the source changes during a step', async () => {
   expect((await run()).ran).toBe('bc');
 });
 
+it('stops if another commit is checked out during a step', async () => {
+  expect(await run(COMMIT)).toEqual({ passed: false, ran: 'ab' });
+});
+
 it.each(['INT', 'TERM'])('stops at SIG%s, and ends the step that is running', (signal) => {
   const steps = [
     `trap 'echo ended; exit' TERM; kill -${signal} $PPID; for i in $(seq 300); do sleep 1; done`,

@@ -115,6 +115,8 @@ describe('an overdue fetch', () => {
       {},
       1_000,
     ],
+    ['those are for less personal clients', [pending, { ...pending, beganAt: 1_000 }], { kind: 2 }, 4_000],
+    ['the second began behind a backlog', [pending, { ...pending, beganAt: 1_000, backlog: 300 }], {}, 7_000],
     ['the page is known to be slow', [pending], { expectedMs: 4_000 }, 5_000],
     ['its body is arriving', [{ ...pending, isResponding: true }], {}, 10_000],
     ['a reload cannot use it anyway', [pending], { expectedMs: 4_000, isReload: true }, 1_000],
