@@ -126,7 +126,9 @@ function programOf(programName: string, labs: Labs): Command {
   program.allowExcessArguments().action((given: Partial<Flags> & ReplayFlags) => {
     const [unknown] = program.args;
     if (unknown !== undefined)
-      throw new InputError(`there is no benchmark '${unknown}', only: ${Object.keys(labs).join(', ')}`);
+      throw new InputError(
+        `there is no benchmark '${unknown}', only: ${Object.keys(labs).join(', ')}, choose`,
+      );
     return wantsReplay(given) ? replay(checked(given)) : runAll(labs, checked(given));
   });
 
