@@ -3,6 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import type { BatchResult } from '../../../core/api/kv.ts';
+import { fenceOf } from '../../../core/replication/state/fence.ts';
 import { type ApiClient, kvPath } from '../../../worker/api/client.ts';
 import { inBatches } from './kv-load.ts';
 
@@ -23,12 +24,17 @@ export function knownValue(n: number, version: number): string {
 
 const ttlOf = (n: number) => (n % 3 === 0 ? DAY_SECONDS : undefined);
 
+/** The position of a write in the log. */
+const orderOf = (etag: unknown) => fenceOf(String(etag), '') ?? Number.NaN;
+
 export class KnownEntries {
   readonly count: number;
   /** The last acknowledged write to each entry. */
   readonly #acknowledged: { readonly version: number; readonly etag: string }[] = [];
   /** The last version that was sent; 0 if it is missing. */
   readonly #sent = new Map<number, number>();
+  /** The versions of each entry that were sent, but not acknowledged. */
+  readonly #unacknowledged = new Map<number, Set<number>>();
 
   constructor(count: number) {
     this.count = count;
@@ -80,19 +86,22 @@ export class KnownEntries {
   send(n: number): number {
     const version = (this.#sent.get(n) ?? 0) + 1;
     this.#sent.set(n, version);
+    this.#unacknowledged.set(n, (this.#unacknowledged.get(n) ?? new Set<number>()).add(version));
     return version;
   }
 
   acknowledge(n: number, version: number, etag: string): void {
     this.#acknowledged[n] = { version, etag };
+    this.#unacknowledged.get(n)?.delete(version);
   }
 
-  /** A write that failed may have taken effect. */
+  /** A write that failed may have taken effect, even after a later one. Its ETag tells that from the loss of the later one. */
   isRight(n: number, value: unknown, etag: unknown): boolean {
     const last = this.#acknowledged[n];
     if (last === undefined) return false;
-    for (let version = this.#sent.get(n) ?? 0; version > last.version; version--) {
-      if (value === knownValue(n, version)) return true;
+    for (const version of this.#unacknowledged.get(n) ?? []) {
+      if (value === knownValue(n, version))
+        return version > last.version || orderOf(etag) > orderOf(last.etag);
     }
     return value === knownValue(n, last.version) && etag === last.etag;
   }

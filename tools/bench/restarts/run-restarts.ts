@@ -107,8 +107,8 @@ async function visitDuring(
   try {
     for (let n = 1; n <= restarts; n++) {
       // One that does not open is missing from the count.
-      for (let i = 0; i < WEBSOCKETS; i++) {
-        const socket = await openWebSocket(url).catch((error) => void unopened.push(`WebSocket: ${error}`));
+      const open = () => openWebSocket(url).catch((error) => void unopened.push(`WebSocket: ${error}`));
+      for (const socket of await Promise.all(Array.from({ length: WEBSOCKETS }, open))) {
         if (socket) sockets.push(socket.on('close', (code) => code === 1012 && toldToReconnect++));
       }
       await pause(BETWEEN_MS);

@@ -78,6 +78,16 @@ it('notices an entry that is missing, old, of another key or with another ETag, 
   expect(entries.isRight(0, knownValue(0, 1), 'other')).toBe(false);
 });
 
+it('tells a failed write that took effect late from the loss of the next one', () => {
+  const entries = new KnownEntries(1);
+  const [repeated, timedOut] = [entries.send(0), entries.send(0)];
+  entries.acknowledge(0, repeated, '"0-a-0-mark"');
+  entries.acknowledge(0, entries.send(0), '"0-c-0-mark"');
+  expect(entries.isRight(0, knownValue(0, timedOut), '"0-d-0-mark"')).toBe(true);
+  expect(entries.isRight(0, knownValue(0, timedOut), '"0-b-0-mark"')).toBe(false);
+  expect(entries.isRight(0, knownValue(0, repeated), '"0-d-0-mark"')).toBe(false);
+});
+
 it('a resize misses its goals by one error, one wrong read or one slow write', () => {
   const calm = { writes: [5, 1_000, 5], reads: [2_000], errors: [], wrongReads: 0 };
   const missed = (changes: object) =>
