@@ -183,6 +183,8 @@ function handleCommand(
   const bytes = itemBytes(item);
   // A handover page is limited where it is built, and must be able to hold the largest entry.
   if (bytes > limits.itemBytesMax && command.type !== 'take') {
+    // No retry will fit either, so requests that wait for this fill would wait until its lease expires.
+    if (command.type === 'fill') releaseLease(primary, command.key, command.token);
     reply(step, id, { type: 'too-large', bytes, bytesMax: limits.itemBytesMax });
     return;
   }

@@ -30,6 +30,14 @@ describe('the flights of a key', () => {
     expect(next.token).not.toEqual(b.token);
   });
 
+  it('end with a fill that is too large for the log, each by itself', () => {
+    const group = new Solo();
+    const [{ token }] = [leaseOf(group, 'a'), leaseOf(group, 'b')];
+    const command = fill(KEY, 'x', token, { variant: 'v'.repeat(600_000) });
+    expect(group.request({ type: 'command', reqId: 'large', command })?.type).toBe('too-large');
+    expect([leaseOf(group, 'a').type, leaseOf(group, 'b').type]).toEqual(['granted', 'taken']);
+  });
+
   it('are all stored, in whichever order they end', () => {
     const group = new Solo();
     const a = leaseOf(group, 'a');
