@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SLICE_BYTES } from '../../core/cache/storing/slices.ts';
 import { HELD_UP_MS } from '../../core/load-balancing/attempts/fault.ts';
 import { type LocalServer, startLocalServer } from '../support/local-server.ts';
-import { defaultWorld, type Product, startProduct } from '../support/product.ts';
+import { type Product, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 import { requestEdge } from './request-edge.ts';
 
@@ -131,13 +131,11 @@ describe('clients that abort, stall or pause', () => {
       origin.destroy();
       await once(client, 'close');
     });
-    // The emulation turns a half-close into a disconnect, at which the runtime ends the request before it is counted.
-    const aborted = defaultWorld === 'plain' ? 2 : 1;
     const { totals } = await waitUntil(async () => {
       const stats = await product.api.stats();
-      return stats.totals.requests === 6 + aborted && stats.totals.truncated ? stats : null;
+      return stats.totals.requests === 8 && stats.totals.truncated ? stats : null;
     });
-    expect(totals).toMatchObject({ statuses: { 200: 5, 408: 1, 499: aborted }, truncated: 1 });
+    expect(totals).toMatchObject({ statuses: { 200: 5, 408: 1, 499: 2 }, truncated: 1 });
     const blamed = await waitUntil(async () => {
       const { events } = await product.api.events();
       const pools = events.flatMap(({ type, isTrouble, subject }) =>

@@ -46,7 +46,14 @@ const purging = (
 ): Scenario => ({
   rows,
   async run(site) {
-    const isStored = async (path: string) => (await site.send({ path })).reached.length === 0;
+    const isStored = async (path: string) => {
+      // On a busy machine a lookup can time out, and the bypass says nothing about what is stored.
+      const { reached } = await waitUntil(async () => {
+        const reply = await site.send({ path });
+        return String(reply.headers['cache-status']).includes('shard-unavailable') ? null : reply;
+      });
+      return reached.length === 0;
+    };
     await store(site, '/blog/1', `${CACHEABLE}\nxkey: post-1`);
     await store(site, '/shop/1', `${CACHEABLE}\nxkey: item-1`);
     expect(await site.statuses({ ...purge, from: '192.0.2.1' })).toEqual([site.edge ? 401 : 405]);
