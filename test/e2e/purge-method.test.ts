@@ -83,8 +83,11 @@ async function hits(pages: readonly (() => Promise<boolean>)[]) {
   for (const isHit of pages) found.push(await isHit());
   return found;
 }
+/** Header names are in lower case, since `fetch` and a socket spell them differently. */
 const forwarded = (path: string) =>
-  product.origins[0]?.ledger.wire({ on: `PURGE ${path}`, fields: ['authorization', 'fastly-key'] });
+  product.origins[0]?.ledger
+    .wire({ on: `PURGE ${path}`, fields: ['authorization', 'fastly-key'] })
+    .map((request) => request.replace(/^[\w-]+:/gm, (name) => name.toLowerCase()));
 
 describe('a purge with a token', () => {
   it('reaches both schemes', onlyIf(defaultWorld === 'plain', 'needs visitors of two schemes'), async () => {
