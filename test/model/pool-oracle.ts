@@ -12,6 +12,12 @@ export function poolsOf({ pool = '', split = [] }: Route, heldPool: string | und
   return (split[0]?.weight === 100 ? own.slice(1) : own).map(servingPool);
 }
 
+/** The one of a request's deliveries whose 304 has confirmed the response with these headers, if any. */
+export function confirmationOf(responseHeaders: Case['headers'], deliveries: Case['deliveries']) {
+  if (!responseHeaders['cache-status']?.includes('fwd-status=304')) return undefined;
+  return deliveries.find(({ reply, headers }) => reply.status === 304 && !headers['roundel-mirror']);
+}
+
 export function* pools({
   request,
   route,
@@ -34,10 +40,7 @@ export function* pools({
   }
 
   // A backend that sends the response or confirms it pins the client, unless it fails.
-  const isConfirmed = responseHeaders['cache-status']?.includes('fwd-status=304');
-  const served = isConfirmed
-    ? deliveries.find(({ reply, headers }) => reply.status === 304 && !headers['roundel-mirror'])
-    : source?.requestId === request.id && source;
+  const served = confirmationOf(responseHeaders, deliveries) ?? (source?.requestId === request.id && source);
   const pinning = served && !isHit && served.reply.status < 500 ? served : undefined;
   const affinity = pinning && POOLS[pinning.pool]?.affinity;
   const [hostname = ''] = normalHost(request).split(':');

@@ -11,6 +11,7 @@ import { isPurgeResponse } from './cases.ts';
 import { Clock, settle, unfinishedAt } from './clock.ts';
 import { headersOf, startOrigins } from './origins.ts';
 import { EDGES } from './plan.ts';
+import { confirmationOf } from './pool-oracle.ts';
 import { AFFINITY_COOKIE, POOLS, servingPool } from './pools.ts';
 import { startRegistry } from './registry.ts';
 import { publicValueOf } from './rewrites.ts';
@@ -155,8 +156,13 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
     const slice = ofBody && isForSlice(ofBody) ? ofBody : undefined;
     const source = slice ? deliveries[Number(head.headers['x-mark']?.split(' ')[2])] : ofBody;
     const [given] = head.affinityCookie?.split(';') ?? [];
-    if (given && source)
-      affinities.set(request.user, { pool: source.pool, member: source.member, cookie: given });
+    if (given) {
+      // The backend that confirms a response need not be the one that sent it.
+      const own = deliveries.filter(({ requestId }) => requestId === request.id);
+      const pinning = confirmationOf(head.headers, own) ?? source;
+      if (pinning)
+        affinities.set(request.user, { pool: pinning.pool, member: pinning.member, cookie: given });
+    }
     return {
       request,
       period,

@@ -67,9 +67,16 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
   return new Response(fullBody, { status: stored.status, headers, encodeBody: 'manual' });
 }
 
-export function respondFromStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): Response {
+export async function respondFromStale(
+  ctx: RequestContext,
+  fromStale: FromStale,
+  isStored: boolean,
+): Promise<Response> {
   const { origin, stored, body, bodyBytes } = fromStale;
-  return fromStored(ctx, { stored, body, bodyBytes }, noteStale(ctx, fromStale, isStored), origin);
+  const response = fromStored(ctx, { stored, body, bodyBytes }, noteStale(ctx, fromStale, isStored), origin);
+  // A backend can start a session with a 304 too.
+  if (origin?.response.status === 304) await pinClient(ctx, origin);
+  return response;
 }
 
 /** Records that a stale response is served, and returns its Cache-Status. */
