@@ -31,11 +31,14 @@ const tlsFile = (name: string) => fileURLToPath(new URL(`../support/tls/${name}.
 let product: Product;
 /** Unused backends that the edge knew when it started, and so has a service for. */
 let known: Server[] = [];
+/** They keep their ports while the edge runs: a new backend on an old port would inherit the pool's distrust of it. */
+const servers: Server[] = [];
 
 const portOf = (server: Server) => (server.address() as AddressInfo).port;
 
 async function listening(server: Server): Promise<Server> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
+  servers.push(server);
   return server;
 }
 
@@ -84,7 +87,6 @@ async function addOrigin(
     : (known.pop() ?? (await listening(createServer()))).on('connection', serve);
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
-    server.close();
   });
   const port = portOf(server);
   await serveBy(isTls ? `https://localhost:${port}` : `http://127.0.0.1:${port}`, passHost, hostHeader);
@@ -119,7 +121,7 @@ describe.each(['the pool', 'a service'])(
     afterAll(async () => {
       // Other files may run in this process later.
       delete process.env.SSL_CERT_FILE;
-      for (const server of known) server.close();
+      for (const server of servers.splice(0)) server.close();
       await product?.stop();
     });
 
@@ -337,7 +339,6 @@ describe.each(['the pool', 'a service'])(
       expect(origin.received.filter(({ path }) => path === '/left')).toHaveLength(1);
     });
 
-    // After those that need reuse: a later backend may get the port of one that is distrusted.
     it('are not reused after a backend has sent more than its response', async (test) => {
       for (const when of ['with it', 'later']) {
         const origin = await addOrigin(test);
