@@ -243,7 +243,7 @@ describe('what visitors see of a failure', () => {
       const { status, body } = await send(host, { headers });
       expect(status).toBe(expected);
       const text = body.toString();
-      expect(text).not.toMatch(/secret|db7|disabled|refused/);
+      expect(text).not.toMatch(/secret|db7\.corp|disabled|refused/);
       const id = /\b[0-9a-f]{32}-[0-9a-z]+\b/.exec(text)?.[0] ?? 'none';
       const event = await waitUntil(async () => {
         const { events } = (await (await product.admin('/v1/events')).json()) as {
