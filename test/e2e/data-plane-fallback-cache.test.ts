@@ -287,15 +287,23 @@ describe('a retry that ends in the fallback pool', () => {
     ['/next', { Range: 'bytes=4-7' }, 'bbbb', 'aaaaaaaa'],
   ])(
     "is not combined with a range of the site's response: %s",
-    async (path, headers, expected, inNextOutage) => {
+    async (prefix, headers, expected, inNextOutage) => {
       const part = (range: string, body: string) =>
         `206\n${FRESH}\nETag: "1"\nContent-Range: bytes ${range}/8\n\n${body}`;
-      // The full response is fetched in parallel with the first range, and fails.
-      serve(site, path, part('0-3', 'aaaa'), '500', '503', page('aaaaaaaa', FRESH));
-      serve(spare, path, part('4-7', 'bbbb'), page('bbbbbbbb', FRESH));
-      await get(path, { headers: { Range: 'bytes=0-3' } });
-      await waitUntil(() => fetches(site, path) === 2);
-      expect((await get(path, { headers })).body).toBe(expected);
+      // Nothing shows when the failed fetch has released its lease. A request that overtakes it stores nothing, so the
+      // test starts again with another path.
+      let path = prefix;
+      for (let attempt = 0, isEarly = true; isEarly; attempt++) {
+        path = `${prefix}/${attempt}`;
+        // The full response is fetched in parallel with the first range, and fails.
+        serve(site, path, part('0-3', 'aaaa'), '500', '503', page('aaaaaaaa', FRESH));
+        serve(spare, path, part('4-7', 'bbbb'), page('bbbbbbbb', FRESH));
+        await get(path, { headers: { Range: 'bytes=0-3' } });
+        await waitUntil(() => fetches(site, path) === 2);
+        const { body, cache } = await get(path, { headers });
+        expect(body).toBe(expected);
+        isEarly = cache.includes('detail=fetch-under-way');
+      }
       expect((await cached(path)).body).toBe('aaaaaaaa');
       // A stale response shows what was stored for the fallback pool, if that is complete.
       await makeStale(path);
