@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { CORRUPTION } from '../../core/events/corruption-line.ts';
 import { text } from './capnp-text.ts';
 import { STDERR_FD, workerdPath } from './run-workerd.ts';
+import { STACK_PADDING } from './stack-padding.ts';
 import type { StateFolder } from './state-folder.ts';
 import { objectId, uniqueKeyOf } from './stored-objects.ts';
 
@@ -98,6 +99,7 @@ const config :Workerd.Config = (services = [
 function runTest(configFile: string, lockFd: number | null): Promise<string> {
   const child = spawn(workerdPath, ['test', configFile], {
     stdio: ['ignore', 'ignore', 'pipe', lockFd ?? 'ignore', STDERR_FD],
+    env: { ...process.env, ...STACK_PADDING },
   });
   const kill = () => child.kill('SIGKILL');
   process.once('exit', kill);

@@ -11,6 +11,7 @@ import { harmlessLines } from './harmless-lines.ts';
 import { watchDescriptors } from './process-table.ts';
 import { refuseConnections, untilRefused } from './refuse-connections.ts';
 import type { SharedSocket } from './shared-port.ts';
+import { STACK_PADDING } from './stack-padding.ts';
 import { CANARY_SOCKET, redisSocketName, socketName } from './workerd-config.ts';
 
 export interface RunningWorkerd {
@@ -90,7 +91,7 @@ export async function runWorkerd({
       lockFd ?? 'ignore',
       STDERR_FD,
     ],
-    env: { ...process.env, ...environment },
+    env: { ...process.env, ...environment, ...STACK_PADDING },
   });
   guardWorkerd(child);
   const closeSockets = () => {
