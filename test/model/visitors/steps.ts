@@ -11,8 +11,12 @@ type Outcome = Pick<Exchange, 'received' | 'isComplete'>;
 /** Plays the odd requests that end before the visits begin. */
 export async function playOddRequests(stage: Stage, run: Run, { odd, overlap }: Step): Promise<void> {
   if (!run.hasOddClients) return;
-  for (const request of overlap ? odd.slice(0, -1) : odd)
+  for (const request of overlap ? odd.slice(0, -1) : odd) {
     record(run, request, await send(stage, run, request));
+    // A request that overtakes the storing of a slice fetches it again, which would count against the rate limit.
+    if (request.kind === 'scraper')
+      await waitUntil(async () => !(await stage.unfinished()).has(traceOf(run, request)), { pollMs: 5 });
+  }
 }
 
 export async function playVisits(stage: Stage, run: Run, { odd, visits, overlap }: Step): Promise<void> {
