@@ -40,7 +40,9 @@ describe('a range of a stored response', () => {
         bodyBytes,
       });
       const { body: all } = await request('keyed.test', { path });
-      await request('keyed.test', { path });
+      // A full request could share the first one's fetch, and so would not show that the response is stored.
+      const headers = { range: 'bytes=0-0', 'cache-control': 'only-if-cached' };
+      await waitUntil(async () => (await request('keyed.test', { path, headers })).status === 206);
       const several = await request('keyed.test', { path, headers: { range: 'bytes=10-19,0-4' } });
       const [, boundary] =
         /^multipart\/byteranges; boundary=([\w-]+)$/.exec(String(several.headers['content-type'])) ?? [];

@@ -89,7 +89,12 @@ describe('an atomic batch across shards', () => {
     const transfers = range(6).map((client) =>
       inTurn(async (n) => {
         const ops = [-2, 1, 1].map((by, i) => ({ op: 'increment', key: account(client + n + i), by }));
-        return (await atomic(ops, { edge: client % 2 })).status;
+        // On a slow machine, a transfer can reach its deadline and is then not applied. That contention alone causes no
+        // timeout is tested in virtual time (test/unit/core/transactions/transact.test.ts).
+        for (;;) {
+          const { status } = await atomic(ops, { edge: client % 2 });
+          if (status !== 503) return status;
+        }
       }),
     );
     const singles = inTurn(
@@ -102,6 +107,8 @@ describe('an atomic batch across shards', () => {
     });
     expect((await Promise.all([...transfers, singles])).flat()).toEqual(Array(84).fill(200));
     expect(await sums).toEqual(Array(12).fill(400));
+    // The transfers cancel out if each was applied exactly once.
+    expect(await redis(['MGET', ...accounts])).toEqual(Array(4).fill('100'));
   });
 });
 
