@@ -207,7 +207,8 @@ describe('coalesced requests', () => {
       await waitUntil(() => fetches(path) === 1);
       const others = await many(6, path, {}, 'keyed.test');
       expect(others.map(({ body }) => body.length)).toEqual(Array(6).fill(bodyBytes));
-      expect(fetches(path)).toBe(1 + direct(others));
+      const statuses = others.map(({ headers }) => headers['cache-status']).join('\n');
+      expect(fetches(path), statuses).toBe(1 + direct(others));
       holder.destroy();
     });
 

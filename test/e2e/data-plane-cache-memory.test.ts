@@ -133,7 +133,7 @@ function openUntil(path: string, status: RegExp): Promise<IncomingMessage> {
       response.destroy();
       // A body that got buffer space only while it streamed was stored after all, and no request would fetch it again.
       if (STORED_HIT.test(statusOf(response))) await purge(path);
-      return null;
+      throw new Error(`Cache-Status: ${statusOf(response)}`);
     },
     { pollMs: 200 },
   );
