@@ -144,14 +144,22 @@ async function untilStored(path: string): Promise<void> {
 }
 
 /** Takes 25 MiB of the first edge's budget, until the returned function is called. */
-async function occupyBudget(): Promise<() => void> {
-  const { gate, release } = closedGate();
-  const { path } = serve((_, response) => {
-    response.writeHead(200, { ...FRESH, 'content-length': 25 * MIB }).write('x');
-    void gate.then(() => response.destroy());
-  });
-  (await openUntil(path, /; stored/)).resume();
-  return release;
+function occupyBudget(): Promise<() => void> {
+  return waitUntil(
+    async () => {
+      const { gate, release } = closedGate();
+      const { path } = serve((_, response) => {
+        response.writeHead(200, { ...FRESH, 'content-length': 25 * MIB }).write('x');
+        void gate.then(() => response.destroy());
+      });
+      const status = statusOf((await open(path)).resume());
+      if (status.includes('; stored')) return release;
+      // Left open, this fetch could still get the memory that the next attempt needs.
+      release();
+      throw new Error(`Cache-Status: ${status}`);
+    },
+    { pollMs: 200 },
+  );
 }
 
 describe('with the memory budget exhausted', () => {
