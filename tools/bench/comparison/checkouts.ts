@@ -22,6 +22,8 @@ import type { Preset } from './run-preset.ts';
 
 const [BASE, OWN] = ['other checkout', 'this checkout'];
 const CPU_RATIO_MAX = 1.05;
+/** Starts are short, and the median of thirty varies by more than the goal allows. */
+const STARTS_PER_ROUND = 3;
 
 /** @param beside the other checkout's folder, absolute */
 export const checkouts = (beside: string): Preset => ({
@@ -34,7 +36,8 @@ export const checkouts = (beside: string): Preset => ({
   base: BASE,
   fields: () => ({ beside: commitOf(beside) }),
   async start(bed, { rounds }) {
-    const starts = await compareStarts(bed, rounds, await bundleOf(beside), await bundleOf(repository));
+    const count = STARTS_PER_ROUND * rounds;
+    const starts = await compareStarts(bed, count, await bundleOf(beside), await bundleOf(repository));
     const site = sampleSite((await bed.plainOrigin('cacheable')).url);
     const startBoth = async (config: typeof site) => {
       const edges = [await bed.edge({ config, checkout: beside }), await bed.edge({ config })];
