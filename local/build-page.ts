@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { repository } from './support/repository.ts';
 
@@ -43,9 +44,9 @@ function fileOf(
   name: string,
   text: string,
   extension: string,
-): [name: string, file: { type: string; text: string; etag: string }] {
+): [name: string, file: { type: string; gzipBase64: string; etag: string }] {
   const type = TYPES[extension];
   if (type === undefined) throw new Error(`Cannot serve ${name}: no content type is known for ${extension}`);
   const etag = `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
-  return [name, { type, text, etag }];
+  return [name, { type, gzipBase64: gzipSync(text).toString('base64'), etag }];
 }

@@ -1,4 +1,5 @@
 // What a browser gets from the control plane: the dashboard's files, and a session cookie instead of the token.
+import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ProblemDocument } from '../../core/api/common.ts';
 import { expectProblem, parseResponse } from '../support/admin-calls.ts';
@@ -54,6 +55,18 @@ describe('the dashboard', () => {
       expect([path, again.status]).toEqual([path, 304]);
     }
   });
+
+  it.each(['/', '/page/main.js', '/page/main.css'])(
+    'sends %s as it was built, with its length',
+    async (path) => {
+      const response = await send(path, { headers: { accept: 'text/html', 'accept-encoding': 'identity' } });
+      const bytes = await response.bytes();
+      // The build derives the ETag from the file before it compresses it.
+      const digest = createHash('sha256').update(bytes).digest('base64url');
+      expect(response.headers.get('etag')).toBe(`"${digest.slice(0, 22)}"`);
+      expect(response.headers.get('content-length')).toBe(String(bytes.length));
+    },
+  );
 
   it('has no file but its own', async () => {
     for (const path of ['/page/', '/page/constructor', '/page/main.js/x']) {

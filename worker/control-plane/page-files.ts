@@ -4,7 +4,8 @@
 export interface PageFile {
   /** Content-Type. */
   readonly type: string;
-  readonly text: string;
+  /** Every isolate scans this literal at its start. Plain text is twice as long, and full of escapes. */
+  readonly gzipBase64: string;
   readonly etag: string;
 }
 

@@ -1,5 +1,6 @@
 // Serves the dashboard: its HTML page, and the files that the page loads. A client that does not prefer HTML gets the
 // same response at the page's URL as at any unknown path.
+import { bytesOfBase64 } from '../../core/value-text.ts';
 import { prefersHtml } from '../data-plane/request/edge-error.ts';
 import type { PageFile } from './page-files.ts';
 
@@ -11,6 +12,9 @@ const DASHBOARD_HEADERS = {
   // Browsers revalidate each time, and download a file again only after an upgrade.
   'cache-control': 'no-cache',
 } as const;
+
+/** Anyone may request the files, and decompressing one costs more CPU time than sending it. */
+const decompressed = new Map<PageFile, ArrayBuffer>();
 
 /**
  * `path`: below the control plane's prefix, "/page/main.js". Returns null if the request is not for a dashboard file;
@@ -26,10 +30,17 @@ export async function serveDashboardFile(request: Request, path: string): Promis
   const name = path.slice(1);
   const file: PageFile | undefined = Object.hasOwn(PAGE_FILES, name) ? PAGE_FILES[name] : undefined;
   if (file === undefined) return null;
-  const { type, text, etag } = file;
+  const { type, etag } = file;
   const headers = { ...DASHBOARD_HEADERS, etag, ...(isPage ? { vary: 'Accept' } : {}) };
   // A proxy may have weakened the ETag.
   if (request.headers.get('if-none-match')?.includes(etag))
     return new Response(null, { status: 304, headers });
-  return new Response(text, { headers: { ...headers, 'content-type': type } });
+  const body = decompressed.get(file) ?? (await decompress(file));
+  decompressed.set(file, body);
+  return new Response(body, { headers: { ...headers, 'content-type': type } });
+}
+
+function decompress({ gzipBase64 }: PageFile): Promise<ArrayBuffer> {
+  const gzip = new Blob([bytesOfBase64(gzipBase64)]).stream();
+  return new Response(gzip.pipeThrough(new DecompressionStream('gzip'))).arrayBuffer();
 }

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it } from 'vitest';
 
 const GZIPPED_MAX = 120_000;
@@ -17,9 +16,9 @@ it('is at most 120 KB gzipped, all files together', async () => {
   const built = spawnSync(process.execPath, [builder], { cwd: folder, encoding: 'utf8' });
   expect(built.status, built.stderr).toBe(0);
   const { PAGE_FILES } = (await import(pathToFileURL(join(folder, '.roundel/page/files.js')).href)) as {
-    PAGE_FILES: Record<string, { text: string }>;
+    PAGE_FILES: Record<string, { gzipBase64: string }>;
   };
-  const sizes = Object.values(PAGE_FILES).map(({ text }) => gzipSync(text).length);
+  const sizes = Object.values(PAGE_FILES).map(({ gzipBase64 }) => Buffer.byteLength(gzipBase64, 'base64'));
   expect(sizes).toHaveLength(3);
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(GZIPPED_MAX);
 });
