@@ -114,7 +114,9 @@ it.each([
   await waitUntil(async () => {
     const response = await fetch(product.url + file.path);
     await response.arrayBuffer();
-    return response.headers.get('cache-status')?.includes('; hit');
+    const status = response.headers.get('cache-status') ?? '';
+    // A collapsed hit shares a fetch that may not be stored yet, so another process would miss.
+    return status.includes('; hit') && !status.includes('; collapsed');
   });
   await run('zsync', '-q', `${name}.zsync`);
   expect(readFileSync(join(folder, name)).equals(file.bytes)).toBe(true);
