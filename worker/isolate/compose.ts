@@ -31,6 +31,7 @@ import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
+import { Waits } from '../../runtime/waits.ts';
 import { createShardClients } from '../shards/shard-clients.ts';
 import { createAccessLog } from '../telemetry/access-log.ts';
 import { BatchedLines } from '../telemetry/batched-lines.ts';
@@ -121,6 +122,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
   const random = seededRandom(seed);
   const isolateId = crypto.randomUUID().replaceAll('-', '');
   let requests = 0;
+  const waits = new Waits(now);
   const budget = new MemoryBudget(now, replicas);
   const loans = new BodyLoans(budget);
   const urls = new UrlStates(Number(env.ROUNDEL_PATIENCE_MS) || undefined);
@@ -181,6 +183,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     random,
     directory,
     sleep,
+    waits,
     proofs,
     extras: pollExtras(reports, seed),
     shared,
@@ -217,6 +220,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     passwords: new Passwords(now),
     closedClients: new ClosedClients(env.ROUNDEL_CLOSED_CLIENTS),
     urls,
+    waits,
     invalidations: new PendingInvalidations(),
     copyFreshness: new CopyFreshness(),
     refreshAhead: new RefreshAheadSchedule(),

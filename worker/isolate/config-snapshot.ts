@@ -5,9 +5,7 @@
 // may be on another continent. If that wait times out, the old snapshot is used, or in a new isolate a fallback
 // (fallback-snapshot.ts).
 //
-// One request at a time queries the Directory, and leaves the reply in plain variables. Other requests poll these with
-// their own timers: a promise that another request resolves may continue in the wrong context, or hang if that request
-// is cancelled.
+// One request at a time queries the Directory, and leaves the reply in plain variables. It then wakes the others.
 
 import { refusalIn } from '../../core/directory/refusals.ts';
 import {
@@ -25,6 +23,7 @@ import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import { ELECTION_MS_MAX, winsElection } from '../../runtime/election.ts';
 import type { Background } from '../../runtime/waiting.ts';
+import type { Waits } from '../../runtime/waits.ts';
 import type { NewestAsOf } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';
 import { FALLBACK_MS_MAX, type Fallback } from './fallback-snapshot.ts';
@@ -60,12 +59,8 @@ const AHEAD_MS = ELECTION_MS_MAX + 50;
 const RETRY_BACKOFF: BackoffRange = { minMs: CHECK_SPACING_MS, maxMs: 500 };
 /** Only a deployment adds a binding, and the runtime logs every failed call, which would bury the advice. */
 const MISSING_BINDING_BACKOFF: BackoffRange = { minMs: 60_000, maxMs: 60_000 };
-/**
- * Polling slows down as the number of waiters grows, or thousands of them would keep the isolate from reading the
- * reply.
- */
-const POLL_MS_MIN = 4;
-const POLL_MS_PER_WAITER = 0.1;
+/** The end of a check wakes the requests, so they poll only for the rarer changes. */
+const POLL_MS = 250;
 /**
  * Passive health checks (outcomes of real requests) are sent with the queries. They must arrive before the next probe,
  * which may come each second.
@@ -78,6 +73,7 @@ export interface SnapshotSourceDependencies {
   directory(): Pick<DirectoryRpc, 'snapshot'>;
   /** Resolves after `ms`, by a timer of the calling request. */
   sleep(ms: number): Promise<void>;
+  readonly waits: Waits;
   /** Passive health checks to send with the query. If that fails they are lost, which costs a probe. */
   readonly proofs?: Pick<SuccessLog, 'take' | 'isEmpty'>;
   readonly extras?: PollExtras;
@@ -136,8 +132,6 @@ export class SnapshotSource {
   /** Until then no request gives up, unless the check fails. */
   #keepWaitingUntil = Number.NEGATIVE_INFINITY;
   #checkStartedAt = Number.NEGATIVE_INFINITY;
-  /** The number of requests that have begun to wait since the last check started. */
-  #waiters = 0;
   #isChecking = false;
   #newerExists = false;
   #refusal: string | null = null;
@@ -212,7 +206,10 @@ export class SnapshotSource {
     if (this.#snapshot === null) return;
     const ownVersions = numbersOf(this.#snapshot);
     const observed = { version, healthEpoch, mapEpoch: newest?.mapEpoch ?? ownVersions.mapEpoch };
-    if (newest && areSame(observed, ownVersions)) this.#checkedAt = Math.max(this.#checkedAt, newest.at);
+    if (newest && areSame(observed, ownVersions) && newest.at > this.#checkedAt) {
+      this.#checkedAt = newest.at;
+      this.#deps.waits.wakeAll(this);
+    }
     if (hasHigherNumbers(observed, ownVersions)) this.#newerExists = true;
   }
 
@@ -279,7 +276,7 @@ export class SnapshotSource {
       // Every source has failed, so there is no reply to wait for.
       return isLate && isFailing && now() >= this.#loadingUntil;
     };
-    return this.#waitFor(poll, VISITOR_WAIT_MS, { request, background });
+    return this.#waitFor(poll, VISITOR_WAIT_MS, { request, background }, () => lateAt);
   }
 
   async #loadFallback(request: CacheUser, background: Background): Promise<void> {
@@ -287,6 +284,7 @@ export class SnapshotSource {
     this.#loadingUntil = now() + FALLBACK_MS_MAX;
     const loaded = await fallback?.load(request);
     this.#loadingUntil = now();
+    this.#deps.waits.wakeAll(this);
     if (!loaded || this.#snapshot !== null) return;
     this.#snapshot = loaded.snapshot;
     this.#isFallback = true;
@@ -307,10 +305,13 @@ export class SnapshotSource {
     const hasHeadStart = this.#isChecking && now() - this.#checkStartedAt < CHECK_EXPIRES_MS;
     if (!hasHeadStart && !isDirectoryFailing) this.#keepWaitingUntil = now() + CHECK_WAIT_MS_MAX;
     const limitAt = now() + limitMs;
-    const isDone = () =>
-      !this.#mustWait(caller.request) || now() >= Math.max(limitAt, this.#keepWaitingUntil);
-    await this.#waitFor(isDone, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller);
-    if (this.#mustWait(caller.request)) this.#gaveUpAt = now();
+    const giveUpAt = () => Math.max(limitAt, this.#keepWaitingUntil);
+    const isDone = () => !this.#mustWait(caller.request) || now() >= giveUpAt();
+    await this.#waitFor(isDone, Math.max(limitMs, CHECK_WAIT_MS_MAX), caller, giveUpAt);
+    if (this.#mustWait(caller.request)) {
+      this.#gaveUpAt = now();
+      this.#deps.waits.wakeAll(this);
+    }
     this.#shareSnapshot(caller);
     return this.#snapshot;
   }
@@ -323,26 +324,35 @@ export class SnapshotSource {
     );
   }
 
-  async #waitFor(isDone: () => boolean, limitMs: number, caller: SnapshotCaller): Promise<void> {
-    const { now, sleep } = this.#deps;
+  /** `dueAt` is when the time alone may change `isDone`. */
+  async #waitFor(
+    isDone: () => boolean,
+    limitMs: number,
+    caller: SnapshotCaller,
+    dueAt = () => Infinity,
+  ): Promise<void> {
+    const { now, waits } = this.#deps;
     const deadlineAt = now() + limitMs;
-    this.#waiters += 1;
+    const wait = waits.join(this);
     while (!isDone() && now() < deadlineAt) {
-      const ownCheck = this.#startCheck(caller);
-      const pollMs = Math.max(POLL_MS_MIN, Math.min(this.#waiters * POLL_MS_PER_WAITER, deadlineAt - now()));
-      // A shard's reply, or another isolate's check, may end the wait before the Directory does.
-      await (ownCheck ? Promise.race([ownCheck, sleep(pollMs)]) : sleep(pollMs));
+      this.#startCheck(caller);
+      const untilAt = dueAt() > now() ? Math.min(dueAt(), deadlineAt) : deadlineAt;
+      await wait.pause(Math.min(POLL_MS, Math.ceil(this.#nextCheckInMs(now()))), untilAt);
     }
+    wait.leave();
   }
 
-  /** Starts a check; null if another one is under way or has just ended, or during a backoff. */
-  #startCheck(caller: SnapshotCaller): Promise<void> | null {
-    const startedAt = this.#deps.now();
-    if (startedAt - this.#checkStartedAt < (this.#isChecking ? CHECK_EXPIRES_MS : CHECK_SPACING_MS))
-      return null;
-    if (this.#backoff.leftMs(startedAt) > 0) return null;
+  #nextCheckInMs(nowMs: number): number {
+    const spacingMs = this.#isChecking ? CHECK_EXPIRES_MS : CHECK_SPACING_MS;
+    return Math.max(this.#checkStartedAt + spacingMs - nowMs, this.#backoff.leftMs(nowMs));
+  }
+
+  /** Does nothing if another check is under way or has just ended, or during a backoff. */
+  #startCheck(caller: SnapshotCaller): void {
+    const { now, waits } = this.#deps;
+    const startedAt = now();
+    if (this.#nextCheckInMs(startedAt) > 0) return;
     this.#checkStartedAt = startedAt;
-    this.#waiters = 0;
     this.#isChecking = true;
     const sharing = this.#isSharing && this.#snapshot !== null ? this.#sharingFor(caller) : null;
     const sharedCheck = sharing && this.#readSharedCheck(sharing, caller);
@@ -351,9 +361,10 @@ export class SnapshotSource {
       this.#queryDirectory(caller);
     const ended = query.finally(() => {
       if (this.#checkStartedAt === startedAt) this.#isChecking = false;
+      // One request is enough to try again.
+      waits.wakeHead(this);
     });
     caller.background.waitUntil(ended);
-    return ended;
   }
 
   /**
@@ -450,6 +461,7 @@ export class SnapshotSource {
     if (before && before.ownersSince !== snapshot?.shardMap.ownersSince) this.#formerMap = before;
     this.#snapshot = snapshot;
     this.#limits = ageLimitsOf(snapshot?.config.staleness.configMs);
+    this.#deps.waits.wakeAll(this);
   }
 
   /** The snapshot is written first, because isolates that read the new version numbers then look it up. */

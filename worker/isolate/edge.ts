@@ -18,6 +18,7 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Waits } from '../../runtime/waits.ts';
 import type { ShardClients } from '../shards/shard-clients.ts';
 import type { AccessLog } from '../telemetry/access-log.ts';
 import type { TelemetryRecorder } from '../telemetry/telemetry-recorder.ts';
@@ -59,6 +60,7 @@ export interface Edge {
   readonly passwords: Passwords;
   readonly closedClients: ClosedClients;
   readonly urls: UrlStates;
+  readonly waits: Waits;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;

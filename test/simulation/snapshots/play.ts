@@ -6,6 +6,7 @@ import type { Config } from '../../../core/config/schema/schema.ts';
 import { PollRate } from '../../../core/directory/shared-checks.ts';
 import { seededRandom } from '../../../core/random.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
+import { Waits } from '../../../runtime/waits.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 import { SEALED_READ_MS } from '../../../worker/isolate/sealed-cache.ts';
 import { SharedSnapshots } from '../../../worker/isolate/shared-snapshots.ts';
@@ -126,7 +127,8 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
       return reply;
     };
     const shared = new SharedSnapshots({ now, random, cache: cacheOf(entries) });
-    const source = new SnapshotSource({ now, random, sleep, shared, directory: () => ({ snapshot }) });
+    const waits = new Waits(now, (woken, ms) => Promise.race([woken, sleep(ms).then(() => null)]));
+    const source = new SnapshotSource({ now, waits, random, sleep, shared, directory: () => ({ snapshot }) });
     while (nowMs < endsAt) {
       await sleep(-setting.gapMs * Math.log(1 - random.next()));
       void sendRequest(source, now);

@@ -1,9 +1,10 @@
 // The snapshot source, with a directory, a clock and timers that the test controls.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
 import { waitingForWitnessesMessage } from '../../../core/directory/refusals.ts';
 import { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
+import { Waits } from '../../../runtime/waits.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 
 /** Time passes only when the test advances it. */
@@ -37,6 +38,10 @@ function setUp(configMs = 2_000, missingBindings: string | null = null, isSuperv
     isSupervised,
     now: () => nowMs,
     sleep,
+    waits: new Waits(
+      () => nowMs,
+      (woken, ms) => Promise.race([woken, sleep(ms).then(() => null)]),
+    ),
     directory: () => ({
       async snapshot(query) {
         queries.push(query);
@@ -304,15 +309,17 @@ describe('SnapshotSource', () => {
   });
 
   it('lets requests wait shortly while the directory is silent, and longer after a pause', async () => {
-    const { directory, getCurrent, advance } = setUp();
+    const { source, directory, getCurrent, advance } = setUp();
     await getCurrent();
     directory.latencyMs = null;
     await advance(600_000);
-    const first = getCurrent();
+    const first = vi.fn();
+    void Promise.resolve(source.current({ waitUntil() {} })).then(first);
     await advance(1_400);
+    expect(first).not.toHaveBeenCalled();
     // The last request gives up at the same time as the first.
-    expect((await getCurrent()).tookMs).toBeLessThan(110);
-    expect((await first).tookMs).toBeGreaterThanOrEqual(1_500);
+    expect((await getCurrent()).tookMs).toBe(100);
+    expect(first).toHaveBeenCalled();
     await advance(1_850);
     expect((await getCurrent()).tookMs).toBeLessThan(110);
     await advance(60_000);

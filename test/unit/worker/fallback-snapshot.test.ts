@@ -3,6 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { advance, type Position } from '../../../core/directory/position.ts';
 import type { SnapshotReply } from '../../../durable-objects/interfaces/directory.ts';
 import { sleep, within } from '../../../runtime/waiting.ts';
+import { Waits } from '../../../runtime/waits.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
 import {
   type FallbackSources,
@@ -82,6 +83,7 @@ function newIsolate(situation: Situation) {
     now,
     random,
     sleep,
+    waits: new Waits(now),
     shared,
     directory: () => ({ snapshot: async () => snapshotOf(await versionOf(situation.directory)) }),
     fallback: {
