@@ -1,10 +1,11 @@
 // The error for an admin API request that no operation handles: 405 if the path exists, otherwise 404. It suggests the
 // request that was probably meant.
-import type { Operation } from './operation.ts';
+import type { OperationRoute } from './operation.ts';
+import { matchesTemplate } from './path-values.ts';
 import { Problem } from './problem.ts';
 
 export function noOperation(
-  operations: readonly Operation[],
+  operations: readonly OperationRoute[],
   method: string,
   { prefix, rawPath }: { readonly prefix: string; readonly rawPath: string },
 ): Problem {
@@ -36,11 +37,10 @@ function hintFor(prefix: string, rawPath: string): string | null {
   return null;
 }
 
-function methodsAt(operations: readonly Operation[], rawPath: string): string[] {
+function methodsAt(operations: readonly OperationRoute[], rawPath: string): string[] {
+  const segments = rawPath.split('/');
   const methods = operations
-    .filter(({ path }) =>
-      new RegExp(`^${path.replaceAll('.', '\\.').replace(/\{\w+\}/g, '[^/]+')}$`).test(rawPath),
-    )
+    .filter(({ path }) => matchesTemplate(path.split('/'), segments))
     .flatMap(({ method }) => (method === 'GET' ? ['GET', 'HEAD'] : [method]));
   return [...new Set(methods)];
 }

@@ -66,6 +66,13 @@ export interface OperationDefinition<Query, Body> {
 
 export type Operation = OperationDefinition<unknown, unknown>;
 
+export type OperationRoute = Pick<Operation, 'method' | 'path'>;
+
+/** An operation whose module is loaded with its first request. */
+export interface LazyOperation extends OperationRoute {
+  load(): Promise<Operation>;
+}
+
 /** Checks a definition's types, and then drops them: the router validates the input before each call. */
 export function operation<Query = unknown, Body = unknown>(
   definition: OperationDefinition<Query, Body>,

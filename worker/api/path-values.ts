@@ -3,6 +3,14 @@
 import type { FieldError } from '../../core/config/values/field-error.ts';
 import { invalid } from './problem.ts';
 
+/** Both are split at "/". A placeholder matches any segment that is not empty. */
+export function matchesTemplate(template: readonly string[], segments: readonly string[]): boolean {
+  return (
+    template.length === segments.length &&
+    template.every((part, i) => (part[0] === '{' ? segments[i] !== '' : part === segments[i]))
+  );
+}
+
 /** `template`: "/v1/pools/{pool}"; `rawPath` must match it. Throws 422 that names each bad segment. */
 export function pathValues(template: string, rawPath: string): Record<string, string> {
   const segments = rawPath.split('/');

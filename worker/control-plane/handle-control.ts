@@ -6,7 +6,7 @@ import { bodyOf } from '../data-plane/origin/origin-message.ts';
 import { prefixOf, splitUrl } from '../isolate/control-prefix.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { createAdminApi } from './admin-api.ts';
-import { OPERATIONS } from './operations.ts';
+import { LAZY_OPERATIONS } from './operations.ts';
 import { serveDashboardFile } from './serve-page.ts';
 
 /**
@@ -22,7 +22,7 @@ const SECURITY_HEADERS = [
 
 const REDIS = '/redis/';
 
-const api = createAdminApi(OPERATIONS);
+const api = createAdminApi(LAZY_OPERATIONS);
 
 /** `request.url` must be at or below the prefix. Never throws. */
 export async function handleControl(

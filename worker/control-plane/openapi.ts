@@ -4,7 +4,8 @@ import { OpenAPIRegistry, OpenApiGeneratorV31, type RouteConfig } from '@asteaso
 import * as z from 'zod';
 import { problemSchema } from '../../core/api/common.ts';
 import { backendSchema, documentJsonSchema, poolSchema } from '../../core/config/schema/schema.ts';
-import type { BodyDefinition, DocumentName, Operation } from '../api/operation.ts';
+import { type BodyDefinition, type DocumentName, type Operation, operation } from '../api/operation.ts';
+import { prefixOf } from '../isolate/control-prefix.ts';
 
 const DOCUMENTS: Readonly<Record<DocumentName, () => z.core.JSONSchema.BaseSchema>> = {
   Config: documentJsonSchema,
@@ -12,8 +13,25 @@ const DOCUMENTS: Readonly<Record<DocumentName, () => z.core.JSONSchema.BaseSchem
   Backend: () => z.toJSONSchema(backendSchema, { io: 'input' }),
 };
 
+/** Made once for an isolate, when it is first requested. */
+let openApiText: string | null = null;
+
+export function openApiCall(loadOperations: () => Promise<readonly Operation[]>): Operation {
+  return operation({
+    method: 'GET',
+    path: '/openapi.json',
+    allowed: 'any-token',
+    summary: 'This OpenAPI document.',
+    responses: { 200: { description: 'OpenAPI 3.1.', schema: z.unknown() } },
+    async handle(call) {
+      openApiText ??= JSON.stringify(openApiDocument(await loadOperations(), prefixOf(call.edge.env)));
+      return new Response(openApiText, { headers: { 'content-type': 'application/json' } });
+    },
+  });
+}
+
 /** `prefix`: path of the control plane. */
-export function openApiDocument(operations: readonly Operation[], prefix: string): object {
+function openApiDocument(operations: readonly Operation[], prefix: string): object {
   const registry = new OpenAPIRegistry();
   registry.registerComponent('securitySchemes', 'bearer', { type: 'http', scheme: 'bearer' });
   for (const [name, jsonSchema] of Object.entries(DOCUMENTS)) {

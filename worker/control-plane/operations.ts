@@ -1,98 +1,204 @@
-// The list of all admin API endpoints, in the order of the documentation, from which the router and the OpenAPI
-// document are built. It also defines `/ready` and `/openapi.json`.
-import * as z from 'zod';
-import { snapshotOf } from '../api/call-object.ts';
-import { json, type Operation, operation } from '../api/operation.ts';
-import { prefixOf } from '../isolate/control-prefix.ts';
-import { withFirstList } from '../isolate/first-list.ts';
-import { KV_CALLS } from '../kv/http/kv-calls.ts';
-import { KV_ENTRY_CALLS } from '../kv/http/kv-entry.ts';
-import { CLOUDFLARE_PURGE_CALLS } from '../purge/cloudflare-purge.ts';
-import { PURGE_CALL } from '../purge/purge-call.ts';
-import { EXPORT_CALL } from './backup/export-call.ts';
-import { HELD_BACKUP_CALLS } from './backup/held-calls.ts';
-import { RESTORE_CALLS } from './backup/restore-calls.ts';
-import { RESTORE_NAMESPACE_CALL } from './backup/restore-namespace-call.ts';
-import { RESTORE_TARGET_CALL } from './backup/restore-target-call.ts';
-import { CONFIG_CALLS } from './config/config-calls.ts';
-import { POOL_CALLS } from './config/pool-calls.ts';
-import { EXPLAIN_CALL } from './explain/explain-call.ts';
-import { EXPLANATION_CALLS } from './explain/explanation-calls.ts';
-import { HOST_EVENTS_CALL } from './host/host-events-call.ts';
-import { SESSION_CALLS } from './session-calls.ts';
-import { ALERT_TEST_CALL } from './status/alert-test-call.ts';
-import { CACHE_USE_CALL } from './status/cache-use-call.ts';
-import { HEALTH_CALL } from './status/health-call.ts';
-import { METRICS_CALL } from './status/metrics-call.ts';
-import { PROBE_CALL } from './status/probe-call.ts';
-import { REPAIR_CALLS } from './status/repair-calls.ts';
-import { SHARDS_CALLS } from './status/shards-call.ts';
-import { STATUS_CALL } from './status/status-call.ts';
-import { TELEMETRY_CALLS } from './status/telemetry-calls.ts';
-import { TRAFFIC_CALLS } from './status/traffic-calls.ts';
-import { VERIFY_CALLS } from './verify/verify-calls.ts';
+// The routes of all admin API endpoints, in the order of the documentation, with the modules that define them. A request
+// loads only its own module, because building the schemas of all takes longer than an isolate's start.
+import type { LazyOperation, Method, Operation } from '../api/operation.ts';
 
-const READY_CALL = operation({
-  method: 'GET',
-  path: '/ready',
-  allowed: 'anyone',
-  summary: 'Readiness probe: whether the edge can serve requests.',
-  responses: {
-    200: { description: 'Ready.', schema: z.object({ ready: z.literal(true) }) },
-    503: { description: 'Not ready.' },
+interface OperationModule {
+  /** These repeat the module's definitions, so that routing need not load it. A test compares the two. */
+  readonly routes: readonly `${Method} /${string}`[];
+  load(): Promise<Operation | readonly Operation[]>;
+}
+
+const MODULES: readonly OperationModule[] = [
+  {
+    routes: ['GET /ready'],
+    load: async () => (await import('./status/ready-call.ts')).READY_CALL,
   },
-  async handle(call) {
-    const snapshot = await snapshotOf(call);
-    const pools = Object.keys(snapshot.config.pools);
-    await Promise.all(pools.map((pool) => withFirstList(call.edge, call.context, snapshot, pool)));
-    return json({ ready: true });
+  {
+    routes: ['GET /openapi.json'],
+    load: async () => (await import('./openapi.ts')).openApiCall(loadOperations),
   },
-});
-
-/** Made once for an isolate, when it is first requested. */
-let openApiText: string | null = null;
-
-const OPENAPI_CALL: Operation = operation({
-  method: 'GET',
-  path: '/openapi.json',
-  allowed: 'any-token',
-  summary: 'This OpenAPI document.',
-  responses: { 200: { description: 'OpenAPI 3.1.', schema: z.unknown() } },
-  async handle(call) {
-    // Loaded only here, since it needs the schema of the whole configuration.
-    const { openApiDocument } = await import('./openapi.ts');
-    openApiText ??= JSON.stringify(openApiDocument(OPERATIONS, prefixOf(call.edge.env)));
-    return new Response(openApiText, { headers: { 'content-type': 'application/json' } });
+  {
+    routes: ['POST /session', 'DELETE /session'],
+    load: async () => (await import('./session-calls.ts')).SESSION_CALLS,
   },
-});
-
-export const OPERATIONS: readonly Operation[] = [
-  READY_CALL,
-  OPENAPI_CALL,
-  ...SESSION_CALLS,
-  STATUS_CALL,
-  ...CONFIG_CALLS,
-  ...POOL_CALLS,
-  HEALTH_CALL,
-  PROBE_CALL,
-  EXPLAIN_CALL,
-  ...EXPLANATION_CALLS,
-  PURGE_CALL,
-  ...CLOUDFLARE_PURGE_CALLS,
-  ...SHARDS_CALLS,
-  ...REPAIR_CALLS,
-  ...KV_CALLS,
-  ...KV_ENTRY_CALLS,
-  EXPORT_CALL,
-  RESTORE_TARGET_CALL,
-  ...RESTORE_CALLS,
-  RESTORE_NAMESPACE_CALL,
-  ...HELD_BACKUP_CALLS,
-  ...TELEMETRY_CALLS,
-  HOST_EVENTS_CALL,
-  CACHE_USE_CALL,
-  ...TRAFFIC_CALLS,
-  METRICS_CALL,
-  ALERT_TEST_CALL,
-  ...VERIFY_CALLS,
+  {
+    routes: ['GET /v1/status'],
+    load: async () => (await import('./status/status-call.ts')).STATUS_CALL,
+  },
+  {
+    routes: [
+      'GET /v1/config',
+      'PUT /v1/config',
+      'PATCH /v1/config',
+      'GET /v1/config/versions',
+      'GET /v1/config/versions/{version}',
+      'POST /v1/config/rollback',
+    ],
+    load: async () => (await import('./config/config-calls.ts')).CONFIG_CALLS,
+  },
+  {
+    routes: [
+      'GET /v1/pools',
+      'GET /v1/pools/{pool}',
+      'PUT /v1/pools/{pool}',
+      'PATCH /v1/pools/{pool}',
+      'DELETE /v1/pools/{pool}',
+      'GET /v1/pools/{pool}/backends/{backend}',
+      'PUT /v1/pools/{pool}/backends/{backend}',
+      'PATCH /v1/pools/{pool}/backends/{backend}',
+      'DELETE /v1/pools/{pool}/backends/{backend}',
+      'POST /v1/pools/{pool}/backends/{backend}/drain',
+      'POST /v1/pools/{pool}/backends/{backend}/enable',
+      'POST /v1/pools/{pool}/backends/{backend}/disable',
+    ],
+    load: async () => (await import('./config/pool-calls.ts')).POOL_CALLS,
+  },
+  {
+    routes: ['GET /v1/health'],
+    load: async () => (await import('./status/health-call.ts')).HEALTH_CALL,
+  },
+  {
+    routes: ['POST /v1/pools/{pool}/probe'],
+    load: async () => (await import('./status/probe-call.ts')).PROBE_CALL,
+  },
+  {
+    routes: ['POST /v1/explain'],
+    load: async () => (await import('./explain/explain-call.ts')).EXPLAIN_CALL,
+  },
+  {
+    routes: ['POST /v1/explain/token', 'GET /v1/explain', 'GET /v1/explain/{id}'],
+    load: async () => (await import('./explain/explanation-calls.ts')).EXPLANATION_CALLS,
+  },
+  {
+    routes: ['POST /v1/purge'],
+    load: async () => (await import('../purge/purge-call.ts')).PURGE_CALL,
+  },
+  {
+    routes: [
+      'POST /cloudflare/client/v4/zones/{zone}/purge_cache',
+      'POST /cloudflare/client/v4/zones/{zone}/invalidate_cache',
+      'POST /cloudflare/client/v4/zones/{zone}/environments/{environment}/purge_cache',
+      'POST /cloudflare/client/v4/zones/{zone}/environments/{environment}/invalidate_cache',
+      'DELETE /cloudflare/client/v4/zones/{zone}/purge_cache',
+    ],
+    load: async () => (await import('../purge/cloudflare-purge.ts')).CLOUDFLARE_PURGE_CALLS,
+  },
+  {
+    routes: ['GET /v1/shards', 'GET /v1/shards/job', 'DELETE /v1/shards/job'],
+    load: async () => (await import('./status/shards-call.ts')).SHARDS_CALLS,
+  },
+  {
+    routes: ['POST /v1/shards/{shard}/members/{member}/lost', 'POST /v1/shards/{shard}/rebirth'],
+    load: async () => (await import('./status/repair-calls.ts')).REPAIR_CALLS,
+  },
+  {
+    routes: [
+      'GET /v1/kv/{namespace}/{key}',
+      'PUT /v1/kv/{namespace}/{key}',
+      'DELETE /v1/kv/{namespace}/{key}',
+      'POST /v1/kv/{namespace}/{key}/increment',
+      'POST /v1/kv/{namespace}/{key}/touch',
+    ],
+    load: async () => (await import('../kv/http/kv-calls.ts')).KV_CALLS,
+  },
+  {
+    routes: ['GET /v1/kv/{namespace}'],
+    load: async () => (await import('../kv/http/kv-list.ts')).KV_LIST_CALL,
+  },
+  {
+    routes: ['POST /v1/kv/{namespace}'],
+    load: async () => (await import('../kv/http/kv-batch.ts')).KV_BATCH_CALL,
+  },
+  {
+    routes: ['POST /v1/kv/{namespace}/aggregate'],
+    load: async () => (await import('../kv/http/kv-aggregate.ts')).KV_AGGREGATE_CALL,
+  },
+  {
+    routes: ['POST /v1/kv/{namespace}/import'],
+    load: async () => (await import('../kv/http/kv-import-call.ts')).KV_IMPORT_CALL,
+  },
+  {
+    routes: ['GET /v1/namespaces', 'GET /v1/namespaces/{namespace}/groups'],
+    load: async () => (await import('../kv/http/kv-names.ts')).KV_NAMES_CALLS,
+  },
+  {
+    routes: ['GET /v1/kv/{namespace}/{key}/entry', 'PATCH /v1/kv/{namespace}/{key}/entry'],
+    load: async () => (await import('../kv/http/kv-entry.ts')).KV_ENTRY_CALLS,
+  },
+  {
+    routes: ['GET /v1/export'],
+    load: async () => (await import('./backup/export-call.ts')).EXPORT_CALL,
+  },
+  {
+    routes: ['GET /v1/restores'],
+    load: async () => (await import('./backup/restore-target-call.ts')).RESTORE_TARGET_CALL,
+  },
+  {
+    routes: ['PUT /v1/restores/{id}', 'POST /v1/restores/{id}/pairs', 'POST /v1/restores/{id}/finish'],
+    load: async () => (await import('./backup/restore-calls.ts')).RESTORE_CALLS,
+  },
+  {
+    routes: ['POST /v1/namespaces/{namespace}/restore'],
+    load: async () => (await import('./backup/restore-namespace-call.ts')).RESTORE_NAMESPACE_CALL,
+  },
+  {
+    routes: [
+      'GET /v1/backups/held',
+      'PUT /v1/backups/held/{file}',
+      'DELETE /v1/backups/held/{file}',
+      'POST /v1/backups/restored',
+    ],
+    load: async () => (await import('./backup/held-calls.ts')).HELD_BACKUP_CALLS,
+  },
+  {
+    routes: ['GET /v1/events', 'GET /v1/stats'],
+    load: async () => (await import('./status/telemetry-calls.ts')).TELEMETRY_CALLS,
+  },
+  {
+    routes: ['POST /v1/events'],
+    load: async () => (await import('./host/host-events-call.ts')).HOST_EVENTS_CALL,
+  },
+  {
+    routes: ['GET /v1/cache'],
+    load: async () => (await import('./status/cache-use-call.ts')).CACHE_USE_CALL,
+  },
+  {
+    routes: ['GET /v1/traffic', 'GET /v1/tail'],
+    load: async () => (await import('./status/traffic-calls.ts')).TRAFFIC_CALLS,
+  },
+  {
+    routes: ['GET /metrics'],
+    load: async () => (await import('./status/metrics-call.ts')).METRICS_CALL,
+  },
+  {
+    routes: ['POST /v1/alerts/test'],
+    load: async () => (await import('./status/alert-test-call.ts')).ALERT_TEST_CALL,
+  },
+  {
+    routes: [
+      'GET /v1/verify/{run}',
+      'GET /v1/verify/{run}/pages/{page}',
+      'POST /v1/verify/{run}/pools/{pool}/backends/{backend}',
+    ],
+    load: async () => (await import('./verify/verify-calls.ts')).VERIFY_CALLS,
+  },
 ];
+
+export const LAZY_OPERATIONS: readonly LazyOperation[] = MODULES.flatMap(({ routes, load }) =>
+  routes.map((route) => {
+    const [method, path] = route.split(' ') as [Method, string];
+    return {
+      method,
+      path,
+      async load() {
+        const found = [await load()].flat().find((one) => one.method === method && one.path === path);
+        if (found === undefined) throw new Error(`Cannot load ${route}: its module does not define it`);
+        return found;
+      },
+    };
+  }),
+);
+
+export async function loadOperations(): Promise<Operation[]> {
+  return (await Promise.all(MODULES.map(({ load }) => load()))).flat();
+}

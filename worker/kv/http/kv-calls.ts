@@ -1,5 +1,5 @@
 // The key-value HTTP endpoints for a single key: GET, HEAD, PUT, DELETE, increment and touch. The shards enforce TTLs,
-// conditions and consistency levels. The exported list also includes key-value endpoints from other files.
+// conditions and consistency levels.
 import * as z from 'zod';
 import { BYTES } from '../../../core/entry-rules.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -11,11 +11,6 @@ import { readBytes } from '../../api/read-body.ts';
 import { VALUE_MAX_BYTES } from '../store/kv-address.ts';
 import type { KvStore } from '../store/kv-store.ts';
 import type { Done, Write } from '../store/kv-writes.ts';
-import { KV_AGGREGATE_CALL } from './kv-aggregate.ts';
-import { KV_BATCH_CALL } from './kv-batch.ts';
-import { KV_IMPORT_CALL } from './kv-import-call.ts';
-import { KV_LIST_CALL } from './kv-list.ts';
-import { KV_NAMES_CALLS } from './kv-names.ts';
 import {
   idempotencyKeyOf,
   incrementHeaders,
@@ -147,11 +142,6 @@ export const KV_CALLS: readonly Operation[] = [
         write(store, call.request, { op: 'touch', key, ttlMs: ttlMsOf(call.body) }).then(respond),
       ),
   }),
-  KV_LIST_CALL,
-  KV_BATCH_CALL,
-  KV_AGGREGATE_CALL,
-  KV_IMPORT_CALL,
-  ...KV_NAMES_CALLS,
 ];
 
 async function get(store: KvStore, key: string, { headers, method }: Request): Promise<Response> {

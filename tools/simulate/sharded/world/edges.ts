@@ -1,6 +1,6 @@
 // The edges of a sharded world: isolates with the product's own code, each with its own map. One may end at any time.
 import { createAdminApi } from '../../../../worker/control-plane/admin-api.ts';
-import { OPERATIONS } from '../../../../worker/control-plane/operations.ts';
+import { loadOperations } from '../../../../worker/control-plane/operations.ts';
 import { separateEdge } from '../../../../worker/isolate/compose.ts';
 import type { Edge } from '../../../../worker/isolate/edge.ts';
 import type { Env } from '../../../../worker/types/env.ts';
@@ -36,7 +36,8 @@ interface EdgeInstance {
   edge?: Edge;
 }
 
-const api = createAdminApi(OPERATIONS);
+// An import during a run would take real time, which no seed can replay.
+const api = createAdminApi(await loadOperations());
 const context = { waitUntil() {} } as unknown as ExecutionContext;
 
 export class Edges {
