@@ -36,6 +36,8 @@ export interface RunningWorkerd {
 
 export interface RunOptions {
   readonly configFile: string;
+  /** True if the file is the output of `workerd compile --config-only`. */
+  readonly isCompiled?: boolean;
   /** How many of them listen where clients connect. */
   readonly edges: number;
   readonly hasRedis?: boolean;
@@ -69,6 +71,7 @@ const OUTPUT_LINES_MAX = 100;
 /** Rejects with workerd's own output if it exits before it listens. */
 export async function runWorkerd({
   configFile,
+  isCompiled = false,
   edges,
   inherited = {},
   hasRedis = false,
@@ -80,6 +83,7 @@ export async function runWorkerd({
   const handed = Object.entries(inherited);
   const sockets = handed.map(([name], i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
   const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
+  if (isCompiled) args.push('--binary');
   const [program = workerdPath, ...rest] = [...IGNORING_SIGNALS, workerdPath, ...args];
   const child = spawn(program, rest, {
     stdio: [

@@ -174,7 +174,7 @@ export const LABS: Readonly<Record<string, Lab>> = {
     run: withOutput(runService, serviceTable, goals('Self-hosted service')),
   },
   isolate: {
-    summary: 'CPU time of the first requests of an isolate, against the 10 ms of the Workers Free plan',
+    summary: 'CPU time of the start and first requests of an isolate, beside a minimal caching Worker',
     notInQuick: 'it waits for the background work of each request',
     workloads: ['a miss, a hit and calls of the admin API, each in new isolates'],
     run: withOutput(runIsolate, isolateTable, goals('First requests of an isolate')),

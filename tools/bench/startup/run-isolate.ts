@@ -1,23 +1,21 @@
-// The isolate lab: the CPU time of single requests in new isolates, against the limit of the Workers Free plan. The
-// isolates have a process without objects, whose CPU time is read after the requests and their background work. It
-// includes the runtime's own HTTP and RPC.
+// The isolate lab: the CPU time of the start and the first requests of new isolates, beside a minimal caching Worker (the
+// floor) and the limit of the Workers Free plan. It includes background work, and the runtime's own HTTP and RPC.
 
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { adoptConfig } from '../../../local/start/config/adopt-config.ts';
+import { buildBundle } from '../../../local/bundle/build-bundle.ts';
+import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
 import { originsConfig } from '../../../local/start/config/origins-config.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
-import { serveEdge } from '../../../local/workerd/serve-edge.ts';
-import { openStateFolder } from '../../../local/workerd/state-folder.ts';
 import type { LabOptions, LabReport } from '../harness/lab.ts';
 import { cpuMicros } from '../harness/process-usage.ts';
-import { removeFolder, temporaryFolder } from '../harness/temporary-folder.ts';
 import { onTestbed, type Testbed } from '../harness/testbed.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { figuresText } from '../report/numbers-table.ts';
 import { InputError } from '../support/input-error.ts';
+import { floorWorker } from './floor-worker.ts';
+import { ADMIN_TOKEN, CF_HEADER, deploy, type LabDeployment, ROUND_TRIP_MS } from './isolate-processes.ts';
 
 export interface IsolateReport extends LabReport<'isolate'> {
   readonly isolates: number;
@@ -27,23 +25,56 @@ export interface IsolateReport extends LabReport<'isolate'> {
 const FREE_CPU_MS = 10;
 const ISOLATES = { quick: 3, whole: 10 };
 /** By then the telemetry is sent, and the next request must check the configuration, as on a quiet site. */
-const BACKGROUND_MS = 2_500;
-const TOKEN = 'of-the-isolate-lab';
+const BACKGROUND_MS = 2_600;
+const PAGE_BYTES = 8_000;
+const BROWSER = {
+  host: 'shop.test',
+  [CF_HEADER]:
+    '{"colo":"EWR","continent":"NA","country":"US","longitude":"-74","clientAcceptEncoding":"gzip, br"}',
+  'cf-connecting-ip': '198.51.100.7',
+  'user-agent': 'Mozilla/5.0 (X11; Linux x86_64) Chrome/140.0',
+  accept: 'text/html,*/*;q=0.8',
+  'accept-encoding': 'gzip, br',
+  'accept-language': 'en',
+};
+/** That of a new project. */
+const CONFIG = {
+  ...originsConfig({ urls: ['http://a.origin.test', 'http://b.origin.test'], passHost: false }, 'site'),
+  shards: { cache: { replicas: 1 } },
+};
 
 type Step = readonly [name: string, path: string, init?: { readonly method: string; readonly body: string }];
+/** CPU time per isolate, by the name of the step. A name may occur several times. */
+export type Samples = (readonly [name: string, ms: number])[];
+
+interface Contender {
+  readonly deployment: LabDeployment;
+  /** How many isolates take long enough to start that the time stands out from that of the process. */
+  readonly startBatch: number;
+  readonly samples: Samples;
+}
 
 const API = '/_roundel/v1';
+const START = 'start-up';
+const FIRST_MISS = 'first request, a miss';
+const FIRST_HIT = 'first request, a hit';
+const FIRST_ADMIN = 'first request, GET status';
+const LATER_MISS = 'then a miss';
+const LATER_HIT = 'then a hit';
+const BARE = 'first request, only a fetch, without Roundel';
 /** Each list is played in isolates of its own. `N` stands for the isolate's number. */
 const LIVES: readonly (readonly Step[])[] = [
   [
-    ['first request, a miss', '/first-N'],
-    ['then a miss', '/second-N'],
-    ['then a hit', '/first-0'],
+    [FIRST_MISS, '/new-first-N'],
+    [LATER_HIT, '/stored-1'],
+    [LATER_MISS, '/new-second-N'],
+    [LATER_HIT, '/stored-2'],
+    [LATER_HIT, '/stored-3'],
   ],
-  [['first request, a hit', '/first-0']],
-  [['first request, only a fetch, without Roundel', '/bare']],
+  [[FIRST_HIT, '/stored-0']],
+  [[BARE, '/bare']],
   [
-    ['first request, GET status', `${API}/status`],
+    [FIRST_ADMIN, `${API}/status`],
     ['then GET status', `${API}/status`],
     ['then GET stats', `${API}/stats`],
     ['then a purge', `${API}/purge`, { method: 'POST', body: '{"tags":["none"]}' }],
@@ -56,78 +87,112 @@ export function runIsolate(options: LabOptions): Promise<IsolateReport> {
   if (process.platform !== 'linux') throw new InputError('Cannot measure CPU time: this needs Linux');
   const isolates = options.quick ? ISOLATES.quick : ISOLATES.whole;
   return onTestbed('isolate', options, async (bed) => {
-    const { pid, send } = await startIsolates(bed, 1 + LIVES.length * isolates);
-    // The first isolate must learn of the configuration. It pays for what the process does only once.
-    await sleep(BACKGROUND_MS);
-    for (const step of LIVES.flat()) await send(0, step);
-    await sleep(BACKGROUND_MS);
-    const numbers: NumberRow[] = [];
-    for (const [life, steps] of LIVES.entries()) {
-      for (const step of steps) {
-        bed.progress(step[0]);
-        const before = cpuMicros(pid) ?? Number.NaN;
-        for (let i = 1; i <= isolates; i++) await send(life * isolates + i, step);
-        await sleep(BACKGROUND_MS);
-        const ms = ((cpuMicros(pid) ?? Number.NaN) - before) / 1_000 / isolates;
-        numbers.push(row(step[0], ms, 'ms', '≤', FREE_CPU_MS));
-      }
-    }
-    return { isolates, numbers };
+    const originPort = Number(new URL((await bed.plainOrigin('cacheable', PAGE_BYTES)).url).port);
+    const wrangler = readWranglerConfig();
+    const { folder, modules } = await buildBundle();
+    const code = readFileSync(join(folder, modules[0] ?? ''), 'utf8');
+    const product: Contender = {
+      deployment: await deploy(bed, { ...wrangler, code }, originPort),
+      startBatch: 4,
+      samples: [],
+    };
+    const floor: Contender = {
+      deployment: await deploy(bed, await floorWorker(PAGE_BYTES, wrangler.compatibilityDate), originPort),
+      startBatch: 40,
+      samples: [],
+    };
+    const put = { method: 'PUT', body: JSON.stringify(CONFIG) };
+    await send([product.deployment.setupPort], 0, ['the configuration', `${API}/config`, put]);
+    bed.progress(START);
+    await measureStarts([floor, product], isolates);
+    await measureRequests(bed, [floor, product], isolates);
+    return { isolates, numbers: isolateNumbers(product.samples, floor.samples) };
   });
 }
 
-/** A new project's configuration, as if on Cloudflare, with a Cache API that keeps nothing. */
-async function startIsolates(bed: Testbed, count: number) {
-  const origin = await bed.plainOrigin('cacheable', 8_000);
-  const cache = createServer((request, response) =>
-    request
-      .resume()
-      .on('end', () =>
-        response.writeHead(request.method === 'PUT' ? 204 : 504, { 'cf-cache-status': 'MISS' }).end(),
-      ),
-  ).listen(0, '127.0.0.1');
-  bed.keep({ stop: () => cache.close() });
-  await once(cache, 'listening');
-  const folder = temporaryFolder('isolate');
-  bed.keep({ stop: () => removeFolder(folder) });
-  const state = await openStateFolder(folder);
-  bed.keep({ stop: () => state.release() });
-  const { port } = cache.address() as AddressInfo;
-  const edge = await serveEdge({
-    state,
-    entry: 'tools/bench/startup/isolate-worker.ts',
+const cpuMs = (pid: number): number => (cpuMicros(pid) ?? Number.NaN) / 1_000;
+
+/** Measures what further isolates add to the start of a process. Other load only adds time, so the fastest round counts. */
+async function measureStarts(contenders: readonly Contender[], rounds: number): Promise<void> {
+  const startMs = async (deployment: LabDeployment, count: number) => {
+    const workerd = await deployment.startIsolates(count);
+    const ms = cpuMs(workerd.pid);
+    await workerd.kill9();
+    return ms;
+  };
+  const runs = contenders.map((contender) => ({ ...contender, one: [] as number[], many: [] as number[] }));
+  for (let round = 0; round < rounds; round++) {
+    for (const { deployment, startBatch, one, many } of runs) {
+      one.push(await startMs(deployment, 1));
+      many.push(await startMs(deployment, 1 + startBatch));
+    }
+  }
+  for (const { samples, startBatch, one, many } of runs)
+    samples.push([START, (Math.min(...many) - Math.min(...one)) / startBatch]);
+}
+
+/** The contenders take turns, so that a slow moment of the machine affects all. */
+async function measureRequests(
+  bed: Testbed,
+  contenders: readonly Contender[],
+  isolates: number,
+): Promise<void> {
+  const runs = [];
+  for (const { deployment, samples } of contenders) {
+    const { pid, ports } = await deployment.startIsolates(1 + LIVES.length * isolates);
+    // The first isolate stores the pages, and pays for what a process does only once.
+    for (const step of [...LIVES, ...LIVES].flat()) await send(ports, 0, step);
+    runs.push({ pid, ports, samples, beforeMs: 0 });
+  }
+  await sleep(BACKGROUND_MS);
+  for (const [life, steps] of LIVES.entries()) {
+    for (const step of steps) {
+      bed.progress(step[0]);
+      for (const run of runs) run.beforeMs = cpuMs(run.pid);
+      for (let i = 1; i <= isolates; i++) {
+        for (const { ports } of runs) await send(ports, life * isolates + i, step);
+      }
+      await sleep(BACKGROUND_MS);
+      for (const { pid, samples, beforeMs } of runs)
+        samples.push([step[0], (cpuMs(pid) - beforeMs) / isolates]);
+    }
+  }
+}
+
+async function send(ports: readonly number[], isolate: number, [name, path, init]: Step): Promise<void> {
+  const admin = { authorization: `Bearer ${ADMIN_TOKEN}`, 'content-type': 'application/json' };
+  const { status } = await callEdge({
     host: '127.0.0.1',
-    ports: Array.from({ length: count }, () => 0),
-    roles: ['objects', 'edge'],
-    variables: { ROUNDEL_ADMIN_TOKEN: TOKEN, LAB_ORIGIN: origin.url },
-    network: (n) => ({
-      services: [`(name = "cache-${n}", external = (address = "127.0.0.1:${port}", http = ()))`],
-      worker: `cacheApiOutbound = "cache-${n}"`,
-      socket: 'cfBlobHeader = "Lab-Cf"',
-    }),
+    port: ports[isolate] ?? 0,
+    path: path.replace('N', `${isolate}`),
+    headers: { ...BROWSER, ...(path.startsWith('/_roundel') && admin) },
+    ...init,
   });
-  bed.keep(edge.workerd);
-  const config = {
-    ...originsConfig({ urls: [origin.url], passHost: false }, 'site'),
-    shards: { cache: { replicas: 1 } },
+  if (status !== 200) throw new Error(`Cannot measure "${name}": the status is ${status}`);
+}
+
+export function isolateNumbers(product: Samples, floor: Samples): NumberRow[] {
+  const mean = (samples: Samples, ...names: string[]) => {
+    const chosen = samples.filter(([name]) => names.includes(name));
+    return chosen.reduce((sum, [, ms]) => sum + ms, 0) / chosen.length;
   };
-  await adoptConfig(edge.control, JSON.stringify(config), 'the configuration to measure');
-  const send = async (isolate: number, [name, path, init]: Step): Promise<void> => {
-    const admin = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
-    const { status } = await callEdge({
-      host: '127.0.0.1',
-      port: edge.ports[isolate] ?? 0,
-      path: path.replace('N', `${isolate}`),
-      headers: { host: 'shop.test', 'lab-cf': '{"colo":"EWR"}', ...(path.startsWith('/_roundel') && admin) },
-      ...init,
-    });
-    if (status !== 200) throw new Error(`Cannot measure "${name}": the status is ${status}`);
-  };
-  return { pid: edge.processes[1]?.first.pid ?? 0, send };
+  const ratio = (figure: string, goal: number, ...names: string[]) =>
+    row(`${figure}, times the floor`, mean(product, ...names) / mean(floor, ...names), 'ratio', '≤', goal);
+  const requests = [...new Set(LIVES.flat().map(([name]) => name))];
+  return [
+    ...requests.map((name) => row(name, mean(name === BARE ? floor : product, name), 'ms', '≤', FREE_CPU_MS)),
+    row(START, mean(product, START), 'ms'),
+    ...[START, FIRST_MISS, FIRST_HIT, LATER_MISS, LATER_HIT, FIRST_ADMIN].map((name) =>
+      row(`floor: ${name}`, mean(floor, name), 'ms'),
+    ),
+    ratio('start-up and first hit', 10.5, START, FIRST_HIT),
+    ratio('requests 2 to 5', 5, LATER_MISS, LATER_HIT),
+    ratio('first admin call', 23, FIRST_ADMIN),
+  ];
 }
 
 export const isolateTable = (report: IsolateReport): string =>
   figuresText(
-    `CPU time of one request with its background work; means of ${report.isolates} isolates.`,
+    `CPU time of one request with its background work; means of ${report.isolates} isolates, ${ROUND_TRIP_MS} ms from the objects.`,
     report,
   );
