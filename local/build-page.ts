@@ -1,5 +1,5 @@
-// Bundles dashboard/ into one module for the Worker's bundle. wrangler.toml runs this before each bundle, in the folder
-// of its project, and substitutes the module for worker/control-plane/page-files.ts.
+// Bundles dashboard/ into one module for the Worker's bundle. This runs before each bundle, in the folder of the
+// project, whose wrangler.toml substitutes the module for worker/control-plane/page-files.ts.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';

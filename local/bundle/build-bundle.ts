@@ -9,6 +9,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { repository } from '../support/repository.ts';
 import { StartError } from '../support/start-error.ts';
 import { buildLocation, linkProject, markUsed, pruneBuilds } from './build-location.ts';
+import { sourceOfLinked } from './linked-entries.ts';
 import { readWranglerConfig } from './wrangler-config.ts';
 
 export interface Bundle {
@@ -31,7 +32,7 @@ export interface BuildOptions {
   readonly onBuild?: () => void;
 }
 
-/** About 3 s when something changed, else milliseconds. Several callers may build at once. */
+/** Takes seconds when something changed, else milliseconds. Several callers may build at once. */
 export async function buildBundle({
   entry,
   config = 'wrangler.toml',
@@ -79,7 +80,8 @@ export async function buildBundle({
 
 function digestOfSources(main: string, config: string, minify: boolean): string {
   const folders = ['core', 'runtime', 'worker', 'durable-objects', 'dashboard', 'local/bundle'];
-  if (!folders.includes(main.split('/')[0] ?? '')) folders.push(dirname(main));
+  const source = sourceOfLinked(main) ?? main;
+  if (!folders.includes(source.split('/')[0] ?? '')) folders.push(dirname(source));
   const hash = createHash('sha256').update(`${main}\0${minify}`);
   for (const file of [config, 'package-lock.json', ...folders.flatMap(sourcesIn).sort()]) {
     hash.update(`\0${file}\0`).update(readFileSync(join(repository, file)));
@@ -116,6 +118,7 @@ async function runWrangler({ project, scratch, main, config, minify, outdir }: W
     // No telemetry and no prompts: the bundle is built on this machine alone.
     env: {
       ...process.env,
+      ROUNDEL_BUILD_MAIN: main,
       XDG_CONFIG_HOME: join(scratch, 'home'),
       WRANGLER_SEND_METRICS: 'false',
       WRANGLER_HIDE_BANNER: 'true',

@@ -44,6 +44,7 @@ const LINKED = [
   'vitest',
   'typescript',
   '@cloudflare/workers-types',
+  '@cloudflare/vitest-plugin',
   'hono',
   'itty-router',
 ];
@@ -166,13 +167,21 @@ describe('the package', LONG_TIMEOUT, () => {
 
   it('contains the licences of all packages that it includes', () => {
     const text = readFileSync(join(installed, 'dist/licences.txt'), 'utf8');
-    for (const name of ['zod', 'hono', 'commander', 'ws', 'jsonc-parser', 'smol-toml'])
+    for (const name of [
+      'zod',
+      'structured-headers',
+      'luaparse',
+      'commander',
+      'ws',
+      'jsonc-parser',
+      'smol-toml',
+    ])
       expect(text).toContain(`\n${name} `);
   });
 
   it('keeps the names that stack traces show', () => {
     const code = readFileSync(join(installed, 'dist/worker/library.js'), 'utf8');
-    const names = ['handleRequest', 'ShardRegistry', '#adoptShipped'];
+    const names = ['handleRequest', 'ShardRegistry', '#adoptShipped', 'authorizeAndHandle'];
     expect(names.filter((name) => !code.includes(name))).toEqual([]);
   });
 
@@ -567,6 +576,34 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
     expect(tests.status, tests.output).toBe(0);
     expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +2 passed.*\n +Tests +6 passed/);
+  });
+
+  it("runs in Cloudflare's Vitest pool, with the parts that load lazily", async () => {
+    const config = `import { cloudflareTest } from '@cloudflare/vitest-plugin';
+      const miniflare = { bindings: { ROUNDEL_ADMIN_TOKEN: 'test-token' } };
+      export default {
+        plugins: [cloudflareTest({ main: 'pool-worker.mjs', wrangler: { configPath: 'wrangler.toml' }, miniflare })],
+        test: { include: ['pool-check.mjs'], testTimeout: 0 },
+      };`;
+    const check = `import { SELF } from 'cloudflare:test';
+      import { expect, it } from 'vitest';
+      const headers = { authorization: 'Bearer test-token' };
+      const send = (path, method, body) => SELF.fetch('http://shop.test' + path, { method, headers, body: JSON.stringify(body) });
+      it('serves', async () => {
+        const routes = [{ id: 'all', respond: { body: 'hello' } }];
+        expect((await send('/_roundel/v1/config', 'PUT', { routes })).status).toBe(200);
+        expect(await (await send('/')).text()).toBe('hello');
+        expect((await send('/_roundel/page/main.js')).status).toBe(200);
+        expect(await (await send('/_roundel/redis/app', 'POST', ['EVAL', 'return 6 * 7', 0])).json()).toEqual({ result: 42 });
+      });`;
+    writeFileSync(
+      join(project, 'pool-worker.mjs'),
+      "export * from 'roundel'; export { default } from 'roundel';",
+    );
+    writeFileSync(join(project, 'pool.config.mjs'), config);
+    writeFileSync(join(project, 'pool-check.mjs'), check);
+    const tests = await runOwn(project, 'vitest/vitest.mjs', 'run', '--config', 'pool.config.mjs');
+    expect(tests.status, tests.output).toBe(0);
   });
 
   it('cannot be deployed with an invalid configuration', async (test) => {

@@ -7,6 +7,8 @@ import { build, type Plugin } from 'esbuild';
 import { documentJsonSchema } from '../../core/config/schema/schema.ts';
 import { buildBundle } from '../../local/bundle/build-bundle.ts';
 import { writeScripts } from '../../local/bundle/build-scripts.ts';
+import { LINKED_LIBRARY } from '../../local/bundle/linked-entries.ts';
+import { readSourceMap } from '../../local/bundle/source-map.ts';
 import { repository } from '../../local/support/repository.ts';
 import { compactWorker } from './compact-worker.ts';
 import { librariesIn, licencesOf } from './licences.ts';
@@ -48,7 +50,7 @@ try {
  * the names of the libraries in it.
  */
 async function makeWorker(folder: string): Promise<Set<string>> {
-  const { folder: built, modules } = await buildBundle({ entry: 'worker/library.ts', minify: false });
+  const { folder: built, modules } = await buildBundle({ entry: LINKED_LIBRARY, minify: false });
   mkdirSync(folder);
   const libraries = new Set<string>();
   for (const name of modules) {
@@ -58,7 +60,8 @@ async function makeWorker(folder: string): Promise<Set<string>> {
     }
     const code = readFileSync(join(built, name), 'utf8');
     writeFileSync(join(folder, name), await compactWorker(code, COMPACT));
-    for (const library of librariesIn(code)) libraries.add(library);
+    const { paths } = readSourceMap(join(built, name));
+    for (const library of librariesIn(paths.join('\n'))) libraries.add(library);
   }
   return libraries;
 }

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repository } from '../../local/support/repository.ts';
 
-/** @param text a bundle, whose comments name the files from node_modules. O(length). */
+/** @param text the paths of the files in a bundle. O(length). */
 export function librariesIn(text: string): Set<string> {
   const paths = text.matchAll(/(?:^|[/ "])node_modules\/((?:@[\w.-]+\/)?[\w.-]+)\//gm);
   // Texts for users name this package's own folder.

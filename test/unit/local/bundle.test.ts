@@ -1,7 +1,7 @@
 // What the bundle contains, and what it runs before its first request. test/e2e/package.test.ts checks its size as deployed.
 import { readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { VERSION } from '../../../core/version.ts';
 import { buildBundle } from '../../../local/bundle/build-bundle.ts';
@@ -107,5 +107,43 @@ describe('its start', () => {
     expect([...callsBySource.keys()].filter((path) => early.test(path))).toEqual([]);
     // So that nothing passes because nothing was counted.
     expect(callsBySource.has('runtime/two-generation-lru.ts')).toBe(true);
+  });
+
+  it('runs no initializer for a module that only declares functions', () => {
+    // Lazy code imports this one too, for which esbuild alone would wrap it.
+    const shared = 'worker/isolate/first-list.ts';
+    const { declared, callsBySource } = startWork(file);
+    expect(declared).toContain(shared);
+    expect(callsBySource.has(shared)).toBe(false);
+  });
+});
+
+describe('its first request', () => {
+  const LAZY =
+    /^(worker\/(control-plane|api|kv\/(http|redis))|core\/(api|redis|lua)|node_modules\/(zod|luaparse)|\.roundel\/page)\//;
+
+  it('for a page declares no function of the admin API, the dashboard, Redis or Lua', () => {
+    const lazyAfter = (path: string) =>
+      startWork(file, [path]).declared.filter((source) => LAZY.test(source));
+    expect(lazyAfter('/page')).toEqual([]);
+    expect(lazyAfter('/_roundel/v1/status')).toContain('worker/control-plane/admin-api.ts');
+  });
+
+  it.each([
+    ['/ready', ['ready-call.ts']],
+    ['/v1/kv/users/ada', ['kv-calls.ts']],
+    ['/v1/stats', ['telemetry-calls.ts']],
+    // The status includes what these two report.
+    ['/v1/status', ['health-call.ts', 'shards-call.ts', 'status-call.ts']],
+    ['/v1/unknown', []],
+  ])('for %s runs only its own operations', (path, expected) => {
+    const ran = [...startWork(file, [`/_roundel${path}`]).callsBySource.keys()];
+    const withOperations = ran.filter(
+      (source) =>
+        source.startsWith('worker/') &&
+        /\boperation\(\{/.test(readFileSync(join(repository, source), 'utf8')),
+    );
+    expect(withOperations.map((source) => basename(source)).sort()).toEqual(expected);
+    expect(ran.filter((source) => /\/(redis|lua)\/|schema\/schema\.ts/.test(source))).toEqual([]);
   });
 });

@@ -1,5 +1,6 @@
-// A program that evaluates the module in its argument as a Worker's start-up does, up to the first request. It prints
-// as JSON how often each function was called, by its offset in the module's text.
+// A program that evaluates the module in its argument as a Worker's start-up does. Further arguments are paths, which
+// it then requests without bindings or a token. It prints as JSON how often each function was called, by its offset in
+// the module's text. Functions within one that never ran are left out.
 import { Session } from 'node:inspector/promises';
 import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
@@ -24,10 +25,13 @@ const session = new Session();
 session.connect();
 await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
-await import(url);
+const { default: worker } = await import(url);
+for (const path of process.argv.slice(3))
+  await worker.fetch(new Request(`http://shop.test${path}`), {}, { waitUntil() {} });
 const { result } = await session.post('Profiler.takePreciseCoverage');
 const functions = result.find((script) => script.url === url)?.functions ?? [];
 const called = functions.flatMap(({ ranges: [whole] }) =>
-  whole && whole.count > 0 ? [{ at: whole.startOffset, calls: whole.count }] : [],
+  whole ? [{ at: whole.startOffset, calls: whole.count }] : [],
 );
-process.stdout.write(JSON.stringify(called));
+// The requests may have left timers.
+process.stdout.write(JSON.stringify(called), () => process.exit());

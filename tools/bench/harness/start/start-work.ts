@@ -9,6 +9,8 @@ export interface StartWork {
   readonly calls: number;
   /** By source file, relative to the repository, most calls first. Code that the bundler added is listed under "". */
   readonly callsBySource: ReadonlyMap<string, number>;
+  /** The source files with functions that were at least declared. */
+  readonly declared: readonly string[];
 }
 
 interface Called {
@@ -16,10 +18,14 @@ interface Called {
   readonly calls: number;
 }
 
-/** `file` is a module that wrangler has built, with its source map. Starts a Node process. */
-export function startWork(file: string): StartWork {
+/** `file` is a module that wrangler has built, with its source map. Starts a Node process, and requests `paths`. */
+export function startWork(file: string, paths: readonly string[] = []): StartWork {
   const program = fileURLToPath(new URL('list-calls.ts', import.meta.url));
-  const output = execFileSync(process.execPath, [program, file], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  const output = execFileSync(process.execPath, [program, file, ...paths], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 26,
+    stdio: 'pipe',
+  });
   const sources = readSourceMap(file);
   const lineStarts = [0, ...[...readFileSync(file, 'utf8').matchAll(/\n/g)].map(({ index }) => index + 1)];
   const bySource = new Map<string, number>();
@@ -30,5 +36,6 @@ export function startWork(file: string): StartWork {
     bySource.set(source, (bySource.get(source) ?? 0) + called.calls);
     calls += called.calls;
   }
-  return { calls, callsBySource: new Map([...bySource].sort((a, b) => b[1] - a[1])) };
+  const ran = [...bySource].filter(([, count]) => count > 0).sort((a, b) => b[1] - a[1]);
+  return { calls, callsBySource: new Map(ran), declared: [...bySource.keys()] };
 }
