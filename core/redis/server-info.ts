@@ -7,16 +7,16 @@ import { DATABASES, type MaxmemoryPolicy } from './databases.ts';
 
 export const REDIS_VERSION = '7.4.0';
 
-/** Counting reads every key, and clients send a plain INFO with each new connection. So they must ask for the counts. */
-export const wantsKeyspace = (requested: readonly string[]): boolean =>
-  requested.some((name) => /^(keyspace|all|everything)$/i.test(name));
+/** By database number. */
+export type KeyCounts = readonly { readonly count: number; readonly expiring?: number }[];
 
-/** `databases` has the counts by database number, if they were requested. */
-export function infoOf(
-  requested: readonly string[],
-  policy: MaxmemoryPolicy,
-  databases?: readonly { readonly count: number; readonly expiring?: number }[],
-): string {
+/** Which counts the requested sections need. Clients send a plain INFO with each new connection, so recent ones do. */
+export function keyspaceDemand(requested: readonly string[]): 'exact' | 'recent' | 'none' {
+  if (requested.some((name) => /^(keyspace|all|everything)$/i.test(name))) return 'exact';
+  return requested.length === 0 || requested.some((name) => /^default$/i.test(name)) ? 'recent' : 'none';
+}
+
+export function infoOf(requested: readonly string[], policy: MaxmemoryPolicy, databases?: KeyCounts): string {
   const sections = {
     Server: [`redis_version:${REDIS_VERSION}`, 'redis_mode:standalone'],
     Memory: [`maxmemory_policy:${policy}`],

@@ -258,6 +258,9 @@ describe("Upstash's packages", () => {
     await client.zadd(`${key}-z`, { score: 1.5, member: 'ä' });
     expect(await client.zrange(`${key}-z`, 0, -1, { withScores: true })).toEqual(['ä', 1.5]);
     expect(await client.scan(0, { match: `${key}*`, count: 1_000 })).toEqual(['0', [key, `${key}-z`]]);
+    expect((await client.scan(0, { match: `${key}-*`, count: 1_000, withType: true }))[1]).toEqual([
+      { key: `${key}-z`, type: 'zset' },
+    ]);
     expect(await Promise.all([client.hlen(key), client.set(`${key}-s`, 'OK'), client.exists(key)])).toEqual([
       2,
       'OK',

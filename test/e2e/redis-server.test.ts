@@ -1,6 +1,7 @@
 // Compares our replies with those of a Redis server, command by command: for the command layer alone, and for the whole
 // product. With ROUNDEL_TEST_RECORD=1 the server's replies are recorded for test/unit/core/redis/replies.test.ts.
 // @module-tag slow
+
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../core/random.ts';
@@ -16,6 +17,7 @@ import {
   type WireReply,
   wireClient,
 } from '../support/redis-server.ts';
+import { waitUntil } from '../support/wait-until.ts';
 
 const RECORD = new URL('../unit/core/redis/replies.txt', import.meta.url);
 
@@ -197,6 +199,7 @@ describe('beside a Redis server', needs('redis-server'), () => {
       const [ours, theirs] = await onBoth(async (call) => {
         for (const line of ['MSET a 1 b 2', 'SETEX c 9999 3', 'SELECT 3', 'SADD d 4'])
           await call(line.split(' '));
+        await waitUntil(async () => String(await call(['INFO'])).includes('db3:keys=1'));
         return String(await call(['INFO', 'keyspace'])).replace(/avg_ttl=\S+/g, '');
       });
       expect(ours).toBe(theirs);
@@ -223,6 +226,33 @@ describe('beside a Redis server', needs('redis-server'), () => {
         expect(new Set(pages.flat())).toEqual(new Set(members));
         expect(Math.max(...pages.map(({ length }) => length))).toBeLessThan(100);
       });
+    });
+
+    it.each([
+      ['SSCAN', 'SADD'],
+      ['HSCAN', 'HSET'],
+    ])('returns 512 members whole to %s', async (scan, add) => {
+      await onBoth(async (call) => {
+        await call([add, 'key', ...Array.from({ length: 1_024 }, (_, i) => `${i >> 1}`)]);
+        const [next, found] = (await call([scan, 'key', '0', 'COUNT', '10'])) as [string, string[]];
+        expect([next, new Set(found).size]).toEqual(['0', 512]);
+      });
+    });
+
+    it('repeats no member when a scan removes nearly all', async () => {
+      const client = await connectOurs();
+      await client.call(['SADD', 'shrinking', ...Array.from({ length: 600 }, (_, i) => `m${i}`)]);
+      const seen: string[] = [];
+      for (let cursor = ''; cursor !== '0'; ) {
+        const [next, found] = (await client.call(['SSCAN', 'shrinking', cursor || '0', 'COUNT', '50'])) as [
+          string,
+          string[],
+        ];
+        seen.push(...found);
+        await client.call(['SREM', 'shrinking', ...found.slice(1)]);
+        cursor = next;
+      }
+      expect([seen.length, new Set(seen).size]).toEqual([600, 600]);
     });
 
     it.each(Object.entries(ORDER_FREE_SCRIPTS))('gives the same replies to %s', async (_, script) => {

@@ -18,12 +18,16 @@ export interface ScanOptions {
   readonly kind: string | null;
   /** False if HSCAN was given NOVALUES. */
   readonly hasValues: boolean;
+  /** WITHTYPE of Upstash's SCAN: each key is followed by its kind. */
+  readonly hasKinds: boolean;
 }
 
 export function scanOptions(
   words: readonly string[],
   name: 'scan' | 'hscan' | 'sscan' | 'zscan',
+  isUpstash = false,
 ): ScanOptions {
+  let hasKinds = false;
   let [pattern, count, kind, hasValues]: [string, number, string | null, boolean] = [
     '*',
     name === 'scan' ? 10 : Infinity,
@@ -36,6 +40,10 @@ export function scanOptions(
       hasValues = false;
       continue;
     }
+    if (word === 'WITHTYPE' && isUpstash) {
+      hasKinds = true;
+      continue;
+    }
     const value = words[++i];
     if (value === undefined) throw syntaxError();
     if (word === 'MATCH') pattern = value;
@@ -45,13 +53,15 @@ export function scanOptions(
     } else if (word === 'TYPE' && name === 'scan') kind = value.toLowerCase();
     else throw syntaxError();
   }
-  return { pattern, count, kind, hasValues };
+  return { pattern, count, kind, hasValues, hasKinds };
 }
 
 const KINDS = { hscan: 'hash', sscan: 'set', zscan: 'zset' } as const;
 
-/** Up to this size a collection is one page, as in Redis. */
-const SMALL_MAX = 128;
+/** Up to this size a collection is one page, as in Redis (`hash-max-listpack-entries`, `set-max-intset-entries`). */
+const SMALL_MAX = 512;
+/** Once a collection has shrunk to this size, the next page has all members after the cursor. */
+const REST_MAX = 128;
 /**
  * Each page reads the whole collection. So only COUNT splits it into pages, and their number times the number of
  * members stays within this limit.
@@ -89,11 +99,16 @@ export const scanMembers = (name: keyof typeof KINDS): Command =>
       if (collection === null) return ['0', []];
       const { pattern, count, hasValues } = scanOptions(words, name);
       const { size } = collection;
-      const pageSize = Math.max(count, Math.ceil(size ** 2 / ITERATION_MEMBERS_MAX));
-      const isWhole = size <= SMALL_MAX || (cursor === '0' && size <= pageSize);
-      const [next, page] = isWhole
-        ? ['0', name === 'zscan' ? yield* membersByScore(space, key) : collection.keys()]
-        : yield* pageOf(work, namesIn(work, collection), Number(cursor), pageSize);
+      const pageSize =
+        size <= (cursor === '0' ? SMALL_MAX : REST_MAX)
+          ? size
+          : Math.max(count, Math.ceil(size ** 2 / ITERATION_MEMBERS_MAX));
+      const isOnePage = size <= pageSize;
+      const byScore = isOnePage && name === 'zscan' ? yield* membersByScore(space, key) : null;
+      const [next, page] =
+        isOnePage && cursor === '0'
+          ? ['0', byScore ?? collection.keys()]
+          : yield* pageOf(work, byScore ?? namesIn(work, collection), Number(cursor), pageSize);
       const members = yield* matching(work, pattern, page);
       if (!hasValues || !('get' in collection)) return [next, members];
       const found: string[] = [];

@@ -11,23 +11,17 @@ import {
   wrongArguments,
 } from '../../../core/redis/commands/reply.ts';
 import { WorkMeter } from '../../../core/redis/commands/work.ts';
-import { DATABASES, databasesOf } from '../../../core/redis/databases.ts';
+import { DATABASES } from '../../../core/redis/databases.ts';
 import { checkTransactionBytes, requestBytes } from '../../../core/redis/limits.ts';
 import { keysOf, type Request as RedisRequest } from '../../../core/redis/run.ts';
-import {
-  configOf,
-  infoOf,
-  REDIS_VERSION,
-  unknownSubcommand,
-  wantsKeyspace,
-} from '../../../core/redis/server-info.ts';
+import { configOf, infoOf, REDIS_VERSION, unknownSubcommand } from '../../../core/redis/server-info.ts';
 import { roleFor, rolesOf } from '../../api/auth.ts';
 import type { Caller } from '../../api/call-object.ts';
 import { Problem } from '../../api/problem.ts';
-import { countKeys } from '../store/kv-totals.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
 import { binaryOfText } from './binary-text.ts';
 import { forTransaction } from './execute-command.ts';
+import { keyCountsFor } from './key-counts.ts';
 import { COMMAND_STEPS, pacerOf } from './pacer.ts';
 import { executePipeline } from './pipeline.ts';
 import { RedisStore } from './redis-store.ts';
@@ -72,10 +66,7 @@ export class RedisConnection {
     CLIENT: (args) => this.#client(args),
     INFO: async (sections) => {
       const store = this.#store;
-      const counts =
-        store && wantsKeyspace(sections)
-          ? await Promise.all(databasesOf(store.namespace).map((name) => countKeys(this.#caller, name)))
-          : undefined;
+      const counts = store ? await keyCountsFor(this.#caller, store.namespace, sections) : undefined;
       return infoOf(sections, (await store?.database.policy()) ?? 'noeviction', counts);
     },
     CONFIG: async (args) => {

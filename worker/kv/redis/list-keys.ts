@@ -112,12 +112,14 @@ export async function storeCursors(store: RedisStore, { open }: ScanPages): Prom
 }
 
 export async function scan(store: RedisStore, [cursor = '', ...words]: readonly string[]): Promise<Reply> {
-  const { pattern, count, kind } = scanOptions(words, 'scan');
+  const { pattern, count, kind, hasKinds } = scanOptions(words, 'scan', store.cursors === 'long');
   const { namespace } = store.kv;
   const after = await nameIn(store, cursor);
   const { entries, upTo } = await store.kv.page(prefixOf(pattern), after, Math.min(count, PAGE_MAX));
   const ofKind = entries.filter((entry) => kind === null || kindOf(metaOf(entry)) === kind);
-  const found = await filterOf(store, pattern)(ofKind);
+  const names = await filterOf(store, pattern)(ofKind);
+  const kinds = hasKinds && new Map(ofKind.map((entry) => [binaryOfText(entry.name), kindOf(metaOf(entry))]));
+  const found = kinds ? names.flatMap((name) => [name, kinds.get(name) ?? 'none']) : names;
   if (upTo === null) return ['0', found];
   const next =
     store.cursors === 'short'
