@@ -7,18 +7,25 @@ import type { EntryAddress, ExportLine } from './export-lines.ts';
 /** A key, with what it takes to apply later lines to it: its hash, its shard, its tags' hashes, and `QUEUE`. */
 type Found = readonly [hash: number, shard: number, ...tags: number[]];
 
+/** All lines about a namespace's permanent keys: the sum of their hashes, whatever their order, and their length. */
+export type Content = readonly [hash: number, length: number];
+
 interface NamespaceSample {
   readonly namespace: string;
   /** The sample has all keys whose hashes are below this. */
   readonly below: number;
   /** Those keys, and the predecessor's samples, as far as the lines up to here have them. */
   readonly found: readonly Found[];
+  /** Release 0.5.0 records none. */
+  readonly content?: Content | undefined;
 }
 
 export interface KeySample {
   /** The shard that the last line belongs to. */
   readonly shard: number;
   readonly namespaces: readonly NamespaceSample[];
+  /** The last line about a permanent key, which chunks may follow. */
+  readonly lastLine?: { readonly namespace: string; readonly hash: number } | undefined;
 }
 
 /** The numbers are estimates if the namespace is larger than its sample. */
@@ -50,38 +57,50 @@ const hashesOf = (found: readonly Found[]) => new Set(found.map(([hash]) => hash
 
 /** Adds the lines of one part of the file. */
 export function withLines(sample: KeySample, predecessor: KeySample, text: string): KeySample {
-  let { shard } = sample;
+  let { shard, lastLine } = sample;
   const wanted = new Map(predecessor.namespaces.map(({ namespace, found }) => [namespace, hashesOf(found)]));
   const namespaces = new Map(
-    sample.namespaces.map(({ namespace, below, found }) => [
+    sample.namespaces.map(({ namespace, below, found, content }) => [
       namespace,
-      { below, found: new Map(found.map((one) => [one[0], one])) },
+      { below, content, found: new Map(found.map((one) => [one[0], one])) },
     ]),
   );
-  const drop = (isVoid: (one: Found) => boolean) => {
-    for (const { found } of namespaces.values())
-      for (const one of found.values()) if (one[1] === shard && isVoid(one)) found.delete(one[0]);
+  const addContent = (namespace: string, json: string, seed = 0) => {
+    const [one, hash] = [namespaces.get(namespace), hashKey(json, seed)];
+    if (one?.content) one.content = [(one.content[0] + hash) % HASHES, one.content[1] + json.length];
+    return { namespace, hash };
+  };
+  const drop = (json: string, isVoid: (one: Found) => boolean) => {
+    for (const [namespace, { found }] of namespaces)
+      for (const one of found.values())
+        if (one[1] === shard && isVoid(one) && found.delete(one[0])) addContent(namespace, json);
   };
   for (const json of text.split('\n')) {
-    if (json === '' || json.startsWith('{"chunk"')) continue;
+    if (json === '') continue;
+    if (json.startsWith('{"chunk"')) {
+      lastLine &&= addContent(lastLine.namespace, json, lastLine.hash);
+      continue;
+    }
     const line: ExportLine = JSON.parse(json);
     if ('resume' in line) shard = line.resume;
     else if ('shard' in line) {
       ({ shard } = line);
-      drop(() => true);
+      drop(json, () => true);
     } else if ('purge' in line) {
       const scope = hashKey(line.purge);
       // A flush reaches the shards one by one, and the file may end between two of them.
       if (line.purge.startsWith('namespace:')) namespaces.delete(line.purge.slice('namespace:'.length));
-      else drop((one) => one.includes(scope, 2));
+      else drop(json, (one) => one.includes(scope, 2));
     } else if ('key' in line) {
       const [{ namespace }, hash] = [line, hashOf(line)];
       if ('gone' in line || line.expiresAt !== undefined) {
-        namespaces.get(namespace)?.found.delete(hash);
+        if (namespaces.get(namespace)?.found.delete(hash)) addContent(namespace, json);
+        lastLine = undefined;
         continue;
       }
       if (!namespaces.has(namespace) && (namespaces.size < NAMESPACES_MAX || wanted.has(namespace)))
-        namespaces.set(namespace, { below: HASHES, found: new Map() });
+        namespaces.set(namespace, { below: HASHES, content: [0, 0], found: new Map() });
+      lastLine = addContent(namespace, json);
       const { below = 0, found } = namespaces.get(namespace) ?? {};
       if (hash >= below && !wanted.get(namespace)?.has(hash)) continue;
       const tags = (line.tags ?? []).slice(0, TAGS_MAX).map((tag) => hashKey(`tag:${tag}`));
@@ -94,11 +113,12 @@ export function withLines(sample: KeySample, predecessor: KeySample, text: strin
   const size = Math.floor(SAMPLES_MAX / namespaces.size);
   return {
     shard,
-    namespaces: [...namespaces].map(([namespace, { below: before, found }]) => {
+    lastLine,
+    namespaces: [...namespaces].map(([namespace, { below: before, found, content }]) => {
       const sorted = [...found.values()].sort((a, b) => a[0] - b[0]);
       const below = Math.min(before, sorted[size]?.[0] ?? HASHES);
       const isKept = ([hash]: Found) => hash < below || wanted.get(namespace)?.has(hash);
-      return { namespace, below, found: sorted.filter(isKept) };
+      return { namespace, below, content, found: sorted.filter(isKept) };
     }),
   };
 }
@@ -128,5 +148,9 @@ export const asPredecessor = ({ namespaces }: KeySample): KeySample => ({
   })),
 });
 
-export const keyCounts = ({ namespaces }: KeySample): [namespace: string, keys: number][] =>
-  namespaces.map((one) => [one.namespace, keysOf(one)]);
+export type KeyCount = readonly [namespace: string, keys: number, content?: Content];
+
+export const keyCounts = ({ namespaces }: KeySample): KeyCount[] =>
+  namespaces.map((one) =>
+    one.content ? [one.namespace, keysOf(one), one.content] : [one.namespace, keysOf(one)],
+  );

@@ -6,7 +6,7 @@
 import type { HeldBackup, HeldBackups } from '../api/backup.ts';
 import { mayOverlap, type SlotRanges } from '../sharding/slot-map.ts';
 import { isStartedAt } from './backup-files.ts';
-import type { LostKeys } from './key-sample.ts';
+import type { Content, KeyCount, LostKeys } from './key-sample.ts';
 
 export interface Retention {
   /** Grows with each change. */
@@ -58,6 +58,8 @@ interface LossHold extends LostKeys, Pick<Hold, 'restoredIn' | 'differing'> {
   readonly noticedAt: number;
   /** The revision of that flush. */
   readonly flushedIn?: number;
+  /** What the file has of the namespace, if it is held as the last backup before a flush. */
+  readonly content?: Content;
 }
 
 export interface CompletedBackup {
@@ -67,7 +69,7 @@ export interface CompletedBackup {
   /** The revision that was read together with its shard map. Null if an earlier release began it. */
   readonly revision: number | null;
   /** Its permanent keys. */
-  readonly keys?: readonly (readonly [namespace: string, keys: number])[] | undefined;
+  readonly keys?: readonly KeyCount[] | undefined;
   /** Its predecessor, if it has lost most of some namespaces since. */
   readonly loss?: { readonly file: string; readonly namespaces: readonly LostKeys[] } | undefined;
 }
@@ -172,14 +174,32 @@ function afterFlush(state: Retention, namespaces: readonly string[], at: number)
 function holdFlushed(state: Retention, flushes = state.flushes ?? []): Retention {
   const { last, holds, losses = [] } = state;
   if (last === null) return state;
-  const counts = new Map(last.keys);
+  const counts = byNamespace(last.keys);
   const restored = holds.flatMap(({ file, restoredIn }) => (restoredIn === null ? [] : (file ?? [])));
   const found = flushes.flatMap(({ namespace, revision, at }) => {
-    const keys = counts.get(namespace) ?? 0;
+    const { keys = 0, content } = counts.get(namespace) ?? {};
     const loss = { namespace, keys, lost: keys, noticedAt: at, flushedIn: revision, restoredIn: null };
-    return keys === 0 ? [] : [...restored, last.file].map((file) => ({ ...loss, file }));
+    return keys === 0
+      ? []
+      : [
+          ...restored.map((file) => ({ ...loss, file })),
+          { ...loss, file: last.file, ...(content && { content }) },
+        ];
   });
-  return { ...state, losses: bounded(distinct([...losses, ...found])) };
+  return { ...state, losses: bounded(withoutRoutine(distinct([...losses, ...found]))) };
+}
+
+const byNamespace = (counts: readonly KeyCount[] = []) =>
+  new Map(counts.map(([namespace, keys, content]) => [namespace, { keys, content }]));
+
+/** Of the files that a namespace's flushes hold, it keeps the first, the one with the most data, and the latest. */
+function withoutRoutine(losses: readonly LossHold[]): LossHold[] {
+  return losses.filter((loss) => {
+    if (!loss.content) return true;
+    const series = losses.filter(({ namespace, content }) => content && namespace === loss.namespace);
+    const [largest] = series.toSorted((a, b) => (b.content?.[1] ?? 0) - (a.content?.[1] ?? 0));
+    return [series[0], largest, series.at(-1)].includes(loss);
+  });
 }
 
 /** The last entry for a file and namespace counts. */
@@ -206,7 +226,8 @@ function bounded(losses: readonly LossHold[]): LossHold[] {
     const latest = rest.at(-1);
     if (latest === undefined) return named;
     const sum = (field: 'keys' | 'lost') => rest.reduce((total, one) => total + one[field], 0);
-    return [...named, { ...latest, namespace: OTHER_NAMESPACES, keys: sum('keys'), lost: sum('lost') }];
+    const { content: _, ...shared } = latest;
+    return [...named, { ...shared, namespace: OTHER_NAMESPACES, keys: sum('keys'), lost: sum('lost') }];
   });
 }
 
@@ -251,9 +272,9 @@ function lossesAfter(state: Retention, backup: CompletedBackup): LossHold[] {
       noticedAt: backup.startedAt,
       restoredIn,
     }));
-  const keys = new Map(backup.keys);
+  const counts = byNamespace(backup.keys);
   const isMissing = (loss: LossHold) =>
-    loss.namespace !== OTHER_NAMESPACES && 2 * (keys.get(loss.namespace) ?? 0) < loss.keys;
+    loss.namespace !== OTHER_NAMESPACES && 2 * (counts.get(loss.namespace)?.keys ?? 0) < loss.keys;
   // The predecessor lacks what was restored after it, so a loss since then needs the restored file too.
   const restored = new Set(
     holds.filter((hold) => isSuperseded(hold, backup)).flatMap((hold) => hold.file ?? []),
@@ -263,6 +284,8 @@ function lossesAfter(state: Retention, backup: CompletedBackup): LossHold[] {
     found.filter(isMissing).map((loss) => ({ ...loss, file: source, restoredIn: null })),
   );
   const all = distinct([...losses, ...earlier, ...found]).flatMap((loss) => {
+    // The application has written the same data again, so nothing is lost.
+    if (loss.content && `${loss.content}` === `${counts.get(loss.namespace)?.content}`) return [];
     if (!isSuperseded(loss, backup)) return [loss];
     // The restore may have covered another shard, or the mistake may have been repeated.
     return isMissing(loss) ? [{ ...loss, restoredIn: null }] : [];
@@ -323,7 +346,7 @@ export function openHolds(state: Retention): HeldBackups {
   return {
     revision,
     held: held.map((reset, i) => ({ ...reset, slots: outstanding[i]?.slots })),
-    losses: losses.flatMap(({ restoredIn, flushedIn, ...loss }) =>
+    losses: losses.flatMap(({ restoredIn, flushedIn, content: _, ...loss }) =>
       restoredIn === null && (flushedIn || held.every(({ file }) => file !== loss.file))
         ? [{ ...loss, ...(flushedIn && { isFlushed: true }) }]
         : [],

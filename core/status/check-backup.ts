@@ -81,10 +81,20 @@ function partlyRestored(
   };
 }
 
-/** Returns one problem for each backup that is held because a namespace was flushed, or has lost most of its keys. */
+/** Names each namespace that was flushed, or has lost most of its keys, once: with the file of its latest loss. */
 export function checkBackupLosses({ backupLosses = [] }: StatusInputs, commands: Commands): Problem[] {
-  return [...new Set(backupLosses.map(({ file }) => file))].map((file) => {
-    const losses = backupLosses.filter((loss) => loss.file === file);
+  const latest = [
+    ...new Map(backupLosses.map((loss) => [`${loss.namespace} ${!loss.differing}`, loss])).values(),
+  ];
+  return [...new Set(latest.map(({ file }) => file))].map((file) => {
+    const losses = latest.filter((loss) => loss.file === file);
+    const earlier = new Set(
+      backupLosses
+        .filter(
+          (loss) => !latest.includes(loss) && losses.some(({ namespace }) => namespace === loss.namespace),
+        )
+        .map((loss) => plain(loss.file)),
+    );
     const lost = losses.map(
       ({ namespace, keys, lost, isFlushed }) =>
         `${namespace} (${isFlushed ? 'flushed' : `about ${lost} of ${keys}`})`,
@@ -99,7 +109,9 @@ export function checkBackupLosses({ backupLosses = [] }: StatusInputs, commands:
       severity: 'warning',
       subject: 'backup',
       since,
-      what: `Most permanent keys of ${listed(lost)} were deleted. The last backup with them is ${plain(file)}`,
+      what:
+        `Most permanent keys of ${listed(lost)} were deleted. The last backup with them is ${plain(file)}` +
+        (earlier.size > 0 ? `. Earlier losses hold ${listed([...earlier])}` : ''),
       todo:
         `Bring them back with \`roundel restore FILE ${flags}\`. That file is exempt from retention until then. ` +
         `If they were deleted on purpose: ${commands.delete('backups', 'held', file)}`,
