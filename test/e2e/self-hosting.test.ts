@@ -127,6 +127,11 @@ describe('the service behind Caddy', needs('caddy'), () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
+  it("counts as started when the unit's check finds it ready", needs('curl'), () => {
+    const [, ...args] = setting('ExecStartPost').replace(':8787', `:${port}`).split(' ');
+    expect(spawnSync(programPath('curl'), [...args, '--noproxy', '*']).status).toBe(0);
+  });
+
   async function open(path: string, headers = {}, options: RequestOptions = {}): Promise<IncomingMessage> {
     const sent = request({
       ...caddy.tls,
