@@ -11,6 +11,23 @@ export function contentDigest(document: unknown): string {
   return `${hashKey(text, 1)}-${hashKey(text, 2)}`;
 }
 
+/** What `enable` and `weight` leave in a backend when they return it to its defaults. */
+const BACKEND_DEFAULTS: Readonly<Record<string, unknown>> = { state: 'active', weight: 1 };
+
+/** Like `contentDigest`, but a backend may state its defaults or omit them. */
+export function meaningDigest(document: unknown): string {
+  const withoutDefaults = (backend: unknown) =>
+    isJsonObject(backend)
+      ? Object.fromEntries(
+          Object.entries(backend).filter(([name, value]) => BACKEND_DEFAULTS[name] !== value),
+        )
+      : backend;
+  const text = JSON.stringify(document, (key, value) =>
+    key === 'backends' && Array.isArray(value) ? value.map(withoutDefaults) : value,
+  );
+  return contentDigest(JSON.parse(text));
+}
+
 function withSortedKeys(_key: string, value: unknown): unknown {
   if (!isJsonObject(value)) return value;
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));

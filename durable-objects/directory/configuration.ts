@@ -3,7 +3,7 @@
 // the change needs one, and waits until a witness (an object with a backup of the Directory's state) has it.
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigFileStatus } from '../../core/api/status.ts';
-import { contentDigest } from '../../core/config/content-digest.ts';
+import { meaningDigest } from '../../core/config/content-digest.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
@@ -15,7 +15,7 @@ import type { DirectoryState } from './directory-state.ts';
 import type { Measurements, ShardJobs } from './shard-jobs.ts';
 
 type Source =
-  | { readonly type: Exclude<ChangeSource, 'file'> }
+  | { readonly type: Exclude<ChangeSource, 'file'>; readonly isOwnFile?: boolean }
   | { readonly type: 'file'; readonly digest: string; readonly name: string | undefined };
 
 export class Configuration {
@@ -28,7 +28,12 @@ export class Configuration {
   }
 
   async change(request: ChangeRequest): Promise<ChangeReply> {
-    return this.#changeAndConfirm(request, { type: 'api' });
+    const { witnesses, givenFile } = this.#state;
+    const { edit, dryRun, fileName } = request;
+    await witnesses.ready();
+    const isOwnFile =
+      edit.type === 'replace' && !dryRun && (await givenFile.isOwnContent(edit.document, fileName));
+    return this.#changeAndConfirm(request, { type: 'api', isOwnFile });
   }
 
   async adoptFile(document: unknown, digest: string, { name, isForced }: FileOptions): Promise<ChangeReply> {
@@ -63,11 +68,11 @@ export class Configuration {
     if (name === undefined) return null;
     const { config } = versions.current();
     const shipped = SHIPPED_CONFIG.document();
-    if (shipped === undefined) return { name, isShipped: false, differs: !givenFile.matches(config) };
+    if (shipped === undefined) return { name, isShipped: false, differs: givenFile.differsFrom(config) };
     return {
       name,
       isShipped: true,
-      differs: contentDigest(config) !== contentDigest(this.#documentIn(shipped)),
+      differs: meaningDigest(config) !== meaningDigest(this.#documentIn(shipped)),
     };
   }
 
@@ -167,7 +172,7 @@ export class Configuration {
   }
 
   /** Call within a transaction. */
-  #store(plan: AcceptedChange, { by, fileName }: ChangeRequest, source: Source): void {
+  #store(plan: AcceptedChange, { by }: ChangeRequest, source: Source): void {
     const { meta, versions, config, bounds, propagation, shards, outbox, givenFile } = this.#state;
     const { document, before, after, resize } = plan;
     if (source.type === 'file') {
@@ -175,8 +180,8 @@ export class Configuration {
       // Earlier releases read this after a downgrade.
       meta.write('fileDigest', source.digest);
     }
-    // Any other file is a change through the API, which a restart must keep.
-    const isOwnFile = fileName !== undefined && fileName === givenFile.name();
+    // Any other content is a change through the API, which a restart must keep.
+    const isOwnFile = source.type === 'api' && source.isOwnFile;
     if (isOwnFile) givenFile.recordPut(document, Date.now());
     if (isOwnFile || source.type === 'file') meta.write('fileShards', document.shards ?? {});
     if (resize.type === 'recreate') shards.recreateWith(resize.layout);

@@ -1,23 +1,38 @@
 // The Directory's record of the configuration file that it was last given: by a start, a reload, a deployment or
 // `roundel config put`. A start or a deployment with the same content keeps what the API has changed since.
-import { contentDigest } from '../../core/config/content-digest.ts';
+
+import { contentDigest, meaningDigest } from '../../core/config/content-digest.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
+import { within } from '../../runtime/waiting.ts';
 import type { MetaStore } from './meta-store.ts';
 
 /** A bundle does not know the names of its sources, so this is the one that projects use. */
 const SHIPPED_NAME = 'roundel.json';
 
+const HOST_TIMEOUT_MS = 3_000;
+
 interface Given {
   readonly digest: string;
+  /** Release 0.5.0 records none. */
+  readonly meaning?: string;
   /** Without its folder. Absent for the demo, `--origin` and a deployment. */
   readonly name?: string | undefined;
   /** Present while a file that was put is ahead of the deployed one. `variables` is a digest. */
   readonly ahead?: { readonly at: number; readonly variables: string };
 }
 
+const digestsOf = (document: unknown) => ({
+  digest: contentDigest(document),
+  meaning: meaningDigest(document),
+});
+
 export class GivenFile {
   readonly #meta: MetaStore;
-  readonly #env: { readonly CF_VERSION_METADATA?: { readonly timestamp?: string } };
+  readonly #env: {
+    readonly CF_VERSION_METADATA?: { readonly timestamp?: string };
+    /** local/start/config/file-service.ts */
+    readonly ROUNDEL_CONFIG_FILE?: Fetcher;
+  };
 
   constructor(meta: MetaStore, env: object) {
     this.#meta = meta;
@@ -35,17 +50,34 @@ export class GivenFile {
     return given ? given.digest === contentDigest(document) : null;
   }
 
+  differsFrom(document: unknown): boolean {
+    const given = this.#read();
+    return !this.matches(document) && (given?.meaning ?? given?.digest) !== meaningDigest(document);
+  }
+
+  /**
+   * Whether a document that is put is the present content of this deployment's own file. Self-hosted, the supervisor
+   * reads the file. On Cloudflare only the CLI can, which then sends its name.
+   */
+  async isOwnContent(document: unknown, sentName: string | undefined): Promise<boolean> {
+    if (SHIPPED_CONFIG.digest() !== null) return sentName === SHIPPED_NAME;
+    const host = this.#env.ROUNDEL_CONFIG_FILE;
+    if (typeof host?.fetch !== 'function' || this.name() === undefined) return false;
+    const asking = host.fetch(`http://config-file/${contentDigest(document)}`).catch(() => null);
+    return (await within(asking, HOST_TIMEOUT_MS))?.ok === true;
+  }
+
   isAhead(): boolean {
     return this.#read()?.ahead !== undefined;
   }
 
   record(document: unknown, name?: string): void {
-    this.#write({ digest: contentDigest(document), name });
+    this.#write({ ...digestsOf(document), name });
   }
 
   recordPut(document: unknown, at: number): void {
     const ahead = SHIPPED_CONFIG.digest() !== null && { at, variables: this.#variables() };
-    this.#write({ digest: contentDigest(document), name: this.name(), ...(ahead && { ahead }) });
+    this.#write({ ...digestsOf(document), name: this.name(), ...(ahead && { ahead }) });
   }
 
   /**

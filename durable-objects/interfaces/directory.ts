@@ -101,7 +101,7 @@ export interface SnapshotReply {
 
 export interface ChangeRequest extends ConfigChange {
   readonly by: string;
-  /** The file that the document was read from, without its folder. */
+  /** The name of the project's file, if the document is its content. */
   readonly fileName?: string | undefined;
 }
 

@@ -2,7 +2,7 @@
 // that it was last given, so the file of a local edge is read here.
 import { access } from 'node:fs/promises';
 import type { ConfigFileStatus, Status, StatusProblem } from '../../core/api/status.ts';
-import { contentDigest } from '../../core/config/content-digest.ts';
+import { meaningDigest } from '../../core/config/content-digest.ts';
 import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { redactConfig, redactionErrors } from '../../core/config/secrets.ts';
@@ -56,7 +56,7 @@ async function differsOnDisk(api: ApiClient, path: string): Promise<boolean> {
   const { config } = await api.config();
   // The read token gets the configuration without its secrets.
   const isRedacted = redactionErrors(config).length > 0;
-  return contentDigest(config) !== contentDigest(isRedacted ? redactConfig(document) : document);
+  return meaningDigest(config) !== meaningDigest(isRedacted ? redactConfig(document) : document);
 }
 
 function remoteDrift(

@@ -1,4 +1,5 @@
 // `roundel config`: reads, checks and changes the configuration.
+
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ConfigChanged, ConfigVersion, DryRun } from '../../core/api/config.ts';
@@ -10,6 +11,7 @@ import { resizeSentence } from '../../core/status/job-sentences.ts';
 import { counted, plain, visible } from '../../core/text/plain-text.ts';
 import { type ApiClient, ApiError, type ChangeOptions, versionTag } from '../../worker/api/client.ts';
 import { nameHeader } from '../start/config/adopt-config.ts';
+import { PROJECT_FILE } from '../start/config/config-bytes.ts';
 import { causeOf } from '../support/named-file.ts';
 import { callersFolder } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
@@ -17,6 +19,7 @@ import { StartError } from '../support/start-error.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 import { type Cli, type Output, show } from './inspect.ts';
 import { bundlingProblems } from './project-checks.ts';
+import { isProjectContent } from './project-file.ts';
 import { clockTime, percent, table } from './tables.ts';
 
 /**
@@ -102,8 +105,12 @@ export async function putConfig(
   file: string,
   { ifVersion: expected, wait }: ReplaceFlags,
 ): Promise<void> {
-  const headers = { ...ifVersion(expected).headers, ...(file !== '-' && nameHeader(file)) };
-  await replaceConfig(cli, file, contentOf(file), { headers, wait });
+  const content = contentOf(file);
+  const headers = {
+    ...ifVersion(expected).headers,
+    ...(isProjectContent(file, content) && nameHeader(PROJECT_FILE)),
+  };
+  await replaceConfig(cli, file, content, { headers, wait });
 }
 
 /** Prints the changes. */

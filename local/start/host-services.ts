@@ -1,4 +1,6 @@
-// Starts what the workerd processes need from their supervisor: the access log, the backup folder and the disk's figures.
+// Starts what the workerd processes need from their supervisor: the access log, the backup folder, disk space, and the
+// content of the configuration file.
+
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -11,6 +13,7 @@ import { callersFolder } from '../support/repository.ts';
 import { type Generation, pathOf } from '../workerd/edge-processes.ts';
 import { startGuard, stopGuard } from '../workerd/guard.ts';
 import type { ServedEdge, ServeOptions } from '../workerd/serve-edge.ts';
+import { serveConfigFile } from './config/file-service.ts';
 import { checkDescriptorLimit } from './host/preflight.ts';
 import { openAccessLog } from './output/access-log.ts';
 import type { StartPlan } from './plan-start.ts';
@@ -56,7 +59,8 @@ export async function startHostServices(
   undo.push(() => backups?.close());
   let sliceBytes = () => 0;
   const disk = await serveDiskSpace(() => measureForShards(state, sliceBytes()));
-  undo.push(disk.close);
+  const configFile = await serveConfigFile(state.path);
+  undo.push(disk.close, configFile.close);
   const serving: ServeOptions = {
     state,
     host: options.host,
@@ -75,6 +79,7 @@ export async function startHostServices(
     isPlain: options.plain,
     backupsSocket: backups?.socket,
     disk,
+    configFile,
     document: given ? JSON.parse(given.text) : undefined,
     ports: [options.port],
     redisPort: options.redisPort ?? undefined,

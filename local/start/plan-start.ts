@@ -24,6 +24,8 @@ export interface StartPlan {
   /** Those, and the secrets that a configuration may name. */
   readonly variables: Readonly<Record<string, string>>;
   readonly adminToken: string;
+  /** The variables to which .dev.vars has given other values since the start. */
+  changedSecrets(): string[];
 }
 
 /** Throws a StartError. A mistake in a variable or file does so before `openState` creates or waits for anything. */
@@ -54,5 +56,12 @@ export async function planStart(
     settings,
     variables,
     adminToken: settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken(),
+    changedSecrets() {
+      const [before, after] = [devVars, readDevVars(folder, () => {})].map((file) => ({
+        ...secretsOf(process.env, file),
+        ...settingsIn(file, process.env).taken,
+      }));
+      return Object.keys({ ...before, ...after }).filter((name) => before?.[name] !== after?.[name]);
+    },
   };
 }

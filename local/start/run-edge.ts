@@ -1,5 +1,6 @@
 // What every supervisor does once its workerd processes run: it supervises them, prints their events, publishes the
 // address, and reloads.
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -13,6 +14,7 @@ import { shellQuoted } from '../support/shell-quoted.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import { bracketed, clientOf } from '../workerd/call-edge.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
+import { secretsAdvice } from './config/config-warnings.ts';
 import { appliedFile, isSameConfig } from './config/initial-config.ts';
 import { reloadConfig } from './config/reload-config.ts';
 import type { HostServices } from './host-services.ts';
@@ -102,6 +104,8 @@ export async function publishEdge(
   const file = fileOf(plan);
   const current = await configInUse(edge);
   const reload = async () => {
+    const secrets = plan.changedSecrets();
+    if (secrets.length > 0) notify(`warning: ${secretsAdvice(secrets, flagsOf(plan))}`);
     if (file === null) return notify('no configuration to reload: started without --config');
     await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
   };
@@ -137,6 +141,7 @@ export async function publishEdge(
     const describe = async () => ({
       variables,
       warnings,
+      changedSecrets: plan.changedSecrets(),
       file: file?.path ?? null,
       config: await configInUse(edge),
     });

@@ -9,12 +9,7 @@ import { rolesOf } from '../workerd/edge-processes.ts';
 import { serveEdge } from '../workerd/serve-edge.ts';
 import { canCallOnSockets } from '../workerd/socket-calls.ts';
 import { PROJECT_FILE } from './config/config-bytes.ts';
-import {
-  dropMarkerIfStateMayBeEmpty,
-  isMarked,
-  rememberSource,
-  uploadsAtStart,
-} from './config/initial-config.ts';
+import { dropMarkerIfStateMayBeEmpty, rememberSource, uploadsAtStart } from './config/initial-config.ts';
 import { secretsToBorrow } from './config/needed-secrets.ts';
 import { checkLater } from './config/run-check.ts';
 import { withRetries } from './config/with-retries.ts';
@@ -38,9 +33,7 @@ export async function successorStart(
   const { before: upload, report } = uploadsAtStart(given, state, warn);
   // A file that was only found may turn out to be ignored.
   const changed =
-    given?.type === 'file' && !isMarked(given, state.path) && (!given.isFound || given.path === old?.file)
-      ? given
-      : null;
+    given?.type === 'file' && upload && (!given.isFound || given.path === old?.file) ? given : null;
   const checkSecrets = async (config: object, variables: StartPlan['variables'] | null) => {
     const [inUse, wanted] = await Promise.all([
       secretsIn(JSON.stringify(config)),

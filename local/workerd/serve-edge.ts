@@ -47,11 +47,12 @@ export interface ServeOptions {
   /** Idle objects stay in memory, for an entry that ends them by a clock of its own. */
   readonly preventEviction?: boolean;
   /** Runs against a private edge on the same state, before anybody can reach the real one. */
-  readonly prepare?: ((control: Control) => Promise<void>) | null;
+  readonly prepare?: ((control: Control) => Promise<unknown>) | null;
   readonly document?: WorkerdConfigInput['document'];
   readonly network?: WorkerdConfigInput['network'];
   readonly backupsSocket?: WorkerdConfigInput['backupsSocket'];
   readonly disk?: WorkerdConfigInput['disk'];
+  readonly configFile?: WorkerdConfigInput['configFile'];
   readonly generation?: Generation | undefined;
   readonly isPlain?: ProcessesInput['isPlain'];
   readonly onLine?: ((line: string) => void) | undefined;
@@ -127,7 +128,7 @@ async function runPrepare(
   options: ServeOptions,
   files: DamagedFiles,
   ignoresSuspects: boolean,
-  prepare: (control: Control) => Promise<void>,
+  prepare: (control: Control) => Promise<unknown>,
 ): Promise<void> {
   const hidden = await startProcesses(
     bundle,
@@ -200,6 +201,7 @@ async function startProcesses(
       network: options.network,
       backupsSocket: options.backupsSocket,
       disk: options.disk,
+      configFile: options.configFile,
     },
     onLine: (line) => {
       if (!files.scanLine(line)) onLine(withSources(line));

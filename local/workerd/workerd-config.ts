@@ -47,6 +47,8 @@ export interface WorkerdConfigInput {
   readonly backupsSocket?: string | undefined;
   /** local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
   readonly disk?: LoopbackService | undefined;
+  /** local/start/config/file-service.ts. Without it, no put counts as the server's file. */
+  readonly configFile?: LoopbackService | undefined;
   /** Without it, the access log goes to the console. */
   readonly log?: LoopbackService;
   /** Without it, a waiting request ends only if its client resets the connection. */
@@ -116,6 +118,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     multiProcess,
     backupsSocket,
     disk,
+    configFile,
     log,
     closedClients,
     slices,
@@ -152,6 +155,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...(isPlain(edge) && connections ? [CONNECTIONS_BINDING, ...origins.bindings] : []),
     ...(backupsSocket ? ['(name = "BACKUP_FOLDER", service = "backups")'] : []),
     ...(disk ? ['(name = "ROUNDEL_DISK", service = "disk-space")'] : []),
+    ...(configFile ? ['(name = "ROUNDEL_CONFIG_FILE", service = "config-file")'] : []),
     ...(isPlain(edge) && log ? ['(name = "ROUNDEL_LOG", service = "log")'] : []),
     ...(isPlain(edge) && closedClients
       ? ['(name = "ROUNDEL_CLOSED_CLIENTS", service = "closed-clients")']
@@ -208,6 +212,7 @@ export function workerdConfig(input: WorkerdConfigInput): string {
       ? [`(name = "backups", external = (address = ${text(`unix:${backupsSocket}`)}, http = ()))`]
       : []),
     ...(disk ? [keyedService('disk-space', disk)] : []),
+    ...(configFile ? [keyedService('config-file', configFile)] : []),
     ...(log ? [keyedService('log', log)] : []),
     ...(closedClients ? [keyedService('closed-clients', closedClients)] : []),
     ...(slices ? sliceServices(slices) : []),

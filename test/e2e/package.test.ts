@@ -372,9 +372,10 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     expect(await createdBy()).toBe('deployment');
     expect((await run(folder, ROUNDEL, 'config', 'get', '--url', url)).status).toBe(0);
 
-    // The edit is in another folder, so that wrangler never bundles it, as when it is reverted before a deployment.
+    // The edit is in another checkout, so that wrangler never bundles it, as when it is reverted before a deployment.
     mkdirSync(join(folder, 'edit'));
     writeFileSync(join(folder, 'edit/roundel.json'), '{"routes":[{"id":"all","respond":{"status":204}}]}');
+    writeFileSync(join(folder, 'edit/wrangler.toml'), '');
     await run(folder, ROUNDEL, 'config', 'put', 'edit/roundel.json');
     expect((await run(folder, ROUNDEL, 'status')).stdout).toContain('differs from the deployed file');
     await endAllStarts();

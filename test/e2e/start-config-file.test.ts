@@ -1,6 +1,6 @@
 // A server's configuration file and its running configuration: which one wins, and who says that they differ.
 // @module-tag slow
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -64,6 +64,49 @@ it('applies a file that was reverted after config put, and keeps other changes',
   const third = await start();
   expect(await third.body()).toBe('other');
   expect(await third.stop()).toContain(DIFFERS);
+});
+
+it('decides by content whether a put is of its own file, and names the version that a start replaces', async () => {
+  mkdirSync(join(folder, 'copy'));
+  write(saying('file'));
+  const first = await start();
+  await runAdmin('config', 'put', write(saying('elsewhere'), 'copy/roundel.json'), ...first.remote);
+  write(saying('file'));
+  first.child.kill('SIGUSR2');
+  await waitUntil(() => first.stderr().includes('which is unchanged'));
+  await first.stop();
+
+  // Without the marker, the Directory alone decides.
+  rmSync(join(folder, 'state/config-given'));
+  const second = await start();
+  expect(await second.body()).toBe('elsewhere');
+  write(saying('edited'));
+  await runAdmin('config', 'put', write(saying('edited'), 'copy/renamed.json'), ...second.remote);
+  write(saying('file'));
+  expect(await second.stop()).not.toContain('config rollback');
+
+  const third = await start();
+  expect(await third.body()).toBe('file');
+  const [, version = ''] = /config rollback (\d+)/.exec(third.stderr()) ?? [];
+  await roundel('config', 'rollback', version, '--wait');
+  expect(await third.body()).toBe('edited');
+});
+
+it('sees no difference after drain and enable, and a reload names the secrets that need a restart', async () => {
+  write({ pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } } });
+  const { remote } = await start();
+  const differs = async () =>
+    [await roundel('status'), await runAdmin('status', ...remote)].map(({ stdout }) =>
+      stdout.includes(DIFFERS),
+    );
+  await roundel('drain', 'web/a');
+  expect(await differs()).toEqual([true, true]);
+  await roundel('enable', 'web/a');
+  expect(await differs()).toEqual([false, false]);
+
+  expect((await roundel('reload')).stderr).not.toContain('restart');
+  writeFileSync(join(folder, '.dev.vars'), 'API_KEY=new');
+  expect((await roundel('reload')).stderr).toMatch(/API_KEY.*restart/);
 });
 
 it('reload applies even an unchanged file, shows the difference, and fails for a rejected one', async () => {

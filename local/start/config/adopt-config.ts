@@ -11,7 +11,7 @@ import { type Control, clientOf } from '../../workerd/call-edge.ts';
 
 /**
  * `text` is plain JSON; `what` names it in the message of the StartError. `notify` receives the warnings about an
- * accepted configuration. `file` is the path that it was read from.
+ * accepted configuration. `file` is the path that it was read from. Resolves with the version that is current afterwards.
  */
 export async function adoptConfig(
   control: Control,
@@ -19,15 +19,16 @@ export async function adoptConfig(
   what: string,
   notify: (line: string) => void = () => {},
   file?: string,
-): Promise<void> {
+): Promise<number> {
   const headers = {
     'Content-Type': 'application/json',
     [FILE_DIGEST_FIELD]: documentDigest(text),
     ...(file && nameHeader(file)),
   };
   try {
-    const { warnings = [] } = await clientOf(control).putConfig(text, { headers });
+    const { version, warnings = [] } = await clientOf(control).putConfig(text, { headers });
     for (const { path, message } of warnings) notify(`warning: ${path}: ${message}`);
+    return version;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.status === 0) throw error.cause;

@@ -1,5 +1,5 @@
 // What a start or a reload says about the running configuration: its warnings, and that it differs from the file.
-import { contentDigest } from '../../../core/config/content-digest.ts';
+import { meaningDigest } from '../../../core/config/content-digest.ts';
 import { ROUNDEL } from '../../support/repository.ts';
 import { shellQuoted } from '../../support/shell-quoted.ts';
 import { sentenceOf } from '../../support/start-error.ts';
@@ -9,6 +9,9 @@ import { type Control, clientOf } from '../../workerd/call-edge.ts';
 export const driftAdvice = (path: string, flags: string): string =>
   `\`${ROUNDEL} config diff ${shellQuoted(path)}${flags}\` shows the difference, and \`${ROUNDEL} reload${flags}\` applies the file`;
 
+export const secretsAdvice = (names: readonly string[], flags: string): string =>
+  `a reload does not apply the change of ${names.join(', ')} in .dev.vars: run \`${ROUNDEL} restart${flags}\``;
+
 /** Never rejects. */
 export async function driftWarnings(
   control: Control,
@@ -17,7 +20,7 @@ export async function driftWarnings(
 ): Promise<string[]> {
   try {
     const { config } = await clientOf(control).config();
-    if (contentDigest(config) === contentDigest(JSON.parse(text))) return [];
+    if (meaningDigest(config) === meaningDigest(JSON.parse(text))) return [];
     return [`warning: the running configuration differs from ${path}: ${driftAdvice(path, flags)}`];
   } catch (error) {
     return [`warning: cannot compare the running configuration with ${path}: ${sentenceOf(error)}`];

@@ -1,9 +1,11 @@
 // The configuration that a self-hosted start applies: a file, that of `--origin`, or the demo. The Directory
-// decides whether it is new. A marker file in the state directory only lets an untouched one skip the upload.
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+// decides whether it is new. A marker file in the state directory only lets an unchanged one skip the upload.
+
+import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { contentDigest } from '../../../core/config/content-digest.ts';
+import type { ConfigVersion } from '../../../core/api/config.ts';
+import { meaningDigest } from '../../../core/config/content-digest.ts';
 import { ROUNDEL } from '../../support/repository.ts';
 import { shellQuoted } from '../../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../../support/start-error.ts';
@@ -14,7 +16,6 @@ import { adoptConfig, documentDigest } from './adopt-config.ts';
 import { configWarnings, driftWarnings } from './config-warnings.ts';
 import { isDemoConfig } from './demo-config.ts';
 import { recordFileInUse } from './file-in-use.ts';
-import { fileStamp } from './file-stamp.ts';
 import { checkedText, checkedTextLater } from './run-check.ts';
 
 interface FileConfig {
@@ -22,7 +23,6 @@ interface FileConfig {
   readonly path: string;
   /** Plain JSON, however the file has it. */
   readonly text: string;
-  readonly stamp?: string;
   /** No flag names the file, so it does not replace a configuration that came from elsewhere. */
   readonly isFound?: boolean;
 }
@@ -36,12 +36,12 @@ export type InitialConfig =
 /** Throws a StartError that names every bad field. `folder` is where a relative path starts. */
 export function readConfigFile(file: string, folder: string): FileConfig {
   const path = resolve(folder, file);
-  return { type: 'file', path, stamp: fileStamp(path), text: checkedText(path) };
+  return { type: 'file', path, text: checkedText(path) };
 }
 
 /** The same without blocking, which would hold up workerd as soon as its output is not read. `path` is absolute. */
 export async function rereadConfigFile(path: string): Promise<FileConfig> {
-  return { type: 'file', path, stamp: fileStamp(path), text: await checkedTextLater(path) };
+  return { type: 'file', path, text: await checkedTextLater(path) };
 }
 
 const markerFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
@@ -51,12 +51,18 @@ const markerIn = (stateFolder: string): string =>
 
 const digestLine = ({ type, text }: InitialConfig): string => `${type} ${documentDigest(text)}\n`;
 
-const markerOf = (config: InitialConfig): string =>
-  digestLine(config) + (config.type === 'file' ? (config.stamp ?? '') : '');
+/** Ends the marker once the Directory may have been given other content of the file. */
+const EDITED = 'edited\n';
 
 /** Whether this is the last content that a start or a reload has uploaded. */
 export const isMarked = (config: InitialConfig, stateFolder: string): boolean =>
   markerIn(stateFolder).startsWith(digestLine(config));
+
+/** Call before the file's content reaches the Directory by another way than a start or a reload. */
+export function markEdited(file: FileConfig, stateFolder: string): void {
+  if (!isMarked(file, stateFolder) && !markerIn(stateFolder).endsWith(EDITED))
+    appendFileSync(markerFileOf(stateFolder), EDITED);
+}
 
 /** The file that a start has applied. Null without one, or if it has ignored the one that it found. */
 export const appliedFile = (config: InitialConfig | null, stateFolder: string): FileConfig | null =>
@@ -97,7 +103,7 @@ interface StartSteps {
 
 /**
  * Decides when a start uploads the configuration. A changed one must be in place before the port opens, which takes a
- * private workerd (`before`). An untouched one needs none.
+ * private workerd (`before`). An unchanged one needs none.
  */
 export function uploadsAtStart(
   config: InitialConfig | null,
@@ -131,16 +137,14 @@ export function uploadsAtStart(
   return { after, report };
 }
 
-/**
- * Returns the step that uploads the configuration, or null if it is untouched since the last upload. The same content
- * is not enough, since `config put` may have given the Directory an edit that was then reverted.
- */
+/** Returns the step that uploads the configuration, or null if the Directory was last given this content. */
 export function adoptionOf(
   config: InitialConfig,
   stateFolder: string,
   notify: (line: string) => void = () => {},
 ): Upload | null {
-  return markerIn(stateFolder) === markerOf(config) ? null : uploadOf(config, stateFolder, notify);
+  const isGiven = isMarked(config, stateFolder) && !markerIn(stateFolder).endsWith(EDITED);
+  return isGiven ? null : uploadOf(config, stateFolder, notify);
 }
 
 function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: string) => void): Upload {
@@ -150,7 +154,9 @@ function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: str
     const isUsualFile =
       config.type === 'file' &&
       (!config.isFound || isMarked(config, stateFolder) || source === sourceOf(config, stateFolder));
-    const other = isUsualFile ? null : await ownVersion(control, config);
+    const current = await currentConfig(control);
+    const own = ownVersion(current, config);
+    const other = isUsualFile ? null : own;
     if (other !== null && config.type === 'demo') return;
     if (other !== null && config.type === 'file' && source !== 'origins') {
       notify(
@@ -162,15 +168,17 @@ function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: str
     // If the response is lost, the old marker would name a file that is not the last one given.
     rmSync(markerFile, { force: true });
     const what = config.type === 'file' ? config.path : NAMES[config.type];
-    await adoptConfig(control, config.text, what, notify, config.type === 'file' ? config.path : undefined);
-    if (other !== null) {
+    const file = config.type === 'file' ? config.path : undefined;
+    const version = await adoptConfig(control, config.text, what, notify, file);
+    // That an edited file replaces its earlier content needs no mention.
+    if (own !== null && version !== own && (!isUsualFile || current.createdBy !== 'file')) {
       notify(
-        `${what} replaces version ${other} in the state directory; to return to it, run ` +
-          `${ROUNDEL} config rollback ${other} --state ${shellQuoted(stateFolder)}`,
+        `${what} replaces version ${own} in the state directory${isUsualFile ? ', which has changes made through the API' : ''}; ` +
+          `to return to it, run ${ROUNDEL} config rollback ${own} --state ${shellQuoted(stateFolder)}`,
       );
     }
     // Without the marker, the next start only repeats this step.
-    await writeFile(markerFile, markerOf(config)).catch(() => {});
+    await writeFile(markerFile, digestLine(config)).catch(() => {});
   };
 }
 
@@ -184,12 +192,11 @@ const currentConfig = (control: Control) =>
     });
 
 /** The current version, if the user would miss it: null if it is the empty first one, the demo, or `wanted`. */
-async function ownVersion(control: Control, wanted: InitialConfig): Promise<number | null> {
-  const { version, config } = await currentConfig(control);
+function ownVersion({ version, config }: ConfigVersion, wanted: InitialConfig): number | null {
   const isEmpty = JSON.stringify(config) === JSON.stringify({ pools: {}, routes: [] });
   return (version === 1 && isEmpty) || isDemoConfig(config) || isSameConfig(config, wanted) ? null : version;
 }
 
 export function isSameConfig(document: object, { text }: InitialConfig): boolean {
-  return contentDigest(document) === contentDigest(JSON.parse(text));
+  return meaningDigest(document) === meaningDigest(JSON.parse(text));
 }

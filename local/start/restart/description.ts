@@ -1,11 +1,14 @@
 // The serving supervisor describes itself on a Unix socket. A successor reads that before it takes over, and
 // `roundel restart` to report what has changed. They may run different releases, so only add fields. The socket bypasses
 // the first process, which a restart never upgrades.
+
 import { once } from 'node:events';
 import { readFileSync, realpathSync, renameSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { RESTART_FILE } from '../../support/address-file.ts';
 import { repository } from '../../support/repository.ts';
 import { versionOfPackage } from '../../support/version-of-package.ts';
 import { startTimeoutMs } from '../../workerd/call-edge.ts';
@@ -28,6 +31,8 @@ export interface Description {
   readonly file: string | null;
   /** Those of its start. */
   readonly warnings: readonly string[];
+  /** The variables that .dev.vars has changed since then. */
+  readonly changedSecrets?: readonly string[];
 }
 
 const SOCKET = 'about';
@@ -66,6 +71,13 @@ export async function readDescription(socketFolder: string): Promise<Description
   const socket = connect({ path: join(socketFolder, SOCKET), signal: AbortSignal.timeout(startTimeoutMs()) });
   return (await json(socket).catch(() => null)) as Description | null;
 }
+
+/** The same for the server of a state directory. */
+export const describeServer = (state: string): Promise<Description | null> =>
+  readFile(join(state, RESTART_FILE), 'utf8').then(
+    (socket) => readDescription(dirname(resolve(state, socket))),
+    () => null,
+  );
 
 /** A successor runs the same path as this process, which leads to a program in local/ or dist/. */
 function installedRelease(): Release | null {

@@ -140,16 +140,18 @@ describe('the configuration that is applied at startup', () => {
     expect(() => readConfigFile(name, folder)).toThrow(message);
   });
 
+  const CURRENT = JSON.stringify({ version: 1, config: { pools: {}, routes: [] } });
+
   it('is handed over once', async () => {
     writeFileSync(join(folder, 'good.json'), '{ "pools": {}, "routes": [] }');
     const file = readConfigFile('good.json', folder);
     const sent: unknown[] = [];
     const control = async (path: string, call: unknown) => {
       sent.push([path, call]);
-      return { status: 200, body: '{}' };
+      return { status: 200, body: CURRENT };
     };
     await adoptionOf(file, folder)?.(control);
-    expect(sent).toMatchObject([['/v1/config', { method: 'PUT', body: file.text }]]);
+    expect(sent.slice(1)).toMatchObject([['/v1/config', { method: 'PUT', body: file.text }]]);
     expect(adoptionOf(file, folder)).toBeNull();
     expect(adoptionOf({ ...file, text: '{}' }, folder)).not.toBeNull();
   });
@@ -158,7 +160,8 @@ describe('the configuration that is applied at startup', () => {
     const file = { type: 'file', path: 'mine.json', text: '{"pools":{}}' } as const;
     const errors = [{ path: 'shards', message: 'is wrong' }];
     const problem = JSON.stringify({ type: 'urn:roundel:problem:invalid', detail: 'Invalid input', errors });
-    const refuse = async () => ({ status: 422, body: problem });
+    const refuse = async (_: string, call?: { method?: string }) =>
+      call?.method === 'PUT' ? { status: 422, body: problem } : { status: 200, body: CURRENT };
     await expect(adoptionOf(file, folder)?.(refuse)).rejects.toThrow('mine.json: 422 shards: is wrong');
     expect(adoptionOf(file, folder)).not.toBeNull();
   });
