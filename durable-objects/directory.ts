@@ -33,6 +33,7 @@ import type {
   SnapshotRequest,
 } from './interfaces/directory.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
+import { refuseOnStateCopy } from './shared/state-copy.ts';
 
 export class Directory extends ResumableObject<DirectoryEnv> implements DirectoryRpc {
   readonly #state: DirectoryState;
@@ -72,10 +73,13 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   change(request: ChangeRequest): Promise<ChangeReply> {
+    if (!request.dryRun) refuseOnStateCopy(this.env);
     return this.#configuration.change(request);
   }
 
   adoptFile(document: unknown, digest: string, options: FileOptions = {}): Promise<ChangeReply> {
+    // A changed file is given again to the real state.
+    if (options.isForced) refuseOnStateCopy(this.env);
     return this.#configuration.adoptFile(document, digest, options);
   }
 
@@ -111,14 +115,17 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   declareLost(shard: number, replica: number, by: string): Promise<boolean> {
+    refuseOnStateCopy(this.env);
     return this.#membership.declareLost(shard, replica, by);
   }
 
   rebirth(shard: number, groupId: string, by: string, leastGeneration = 0): Promise<ShardResetReply> {
+    refuseOnStateCopy(this.env);
     return this.#membership.resetShard(shard, groupId, by, leastGeneration);
   }
 
   retention(request: RetentionRequest): Promise<RetentionView> {
+    if (request.type !== 'read') refuseOnStateCopy(this.env);
     return this.#membership.retention(request);
   }
 
@@ -131,6 +138,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   job(request: JobRequest, progress?: JobProgress): Promise<JobView> {
+    refuseOnStateCopy(this.env);
     return this.#jobs.job(request, progress);
   }
 
@@ -139,6 +147,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   cancelJob(): Promise<'cancelled' | 'no-job' | 'too-late'> {
+    refuseOnStateCopy(this.env);
     return this.#jobs.cancel(() => this.#configuration.revertShards());
   }
 
@@ -163,6 +172,7 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
   }
 
   async endSession(id: string, until: number): Promise<void> {
+    refuseOnStateCopy(this.env);
     await this.#state.commitWithWitness(() => this.#state.endedSessions.add(id, until, Date.now()));
   }
 

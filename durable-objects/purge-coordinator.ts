@@ -23,6 +23,7 @@ import { ResizeDriver } from './resharding/resize-driver.ts';
 import type { EnvWith } from './shared/other-objects.ts';
 import { PrimaryClient } from './shared/primary-client.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
+import { refuseOnStateCopy } from './shared/state-copy.ts';
 
 type PurgeCoordinatorEnv = EnvWith<'PURGE_COORDINATOR'> & PurgesEnv & BackupEnv;
 
@@ -65,6 +66,7 @@ export class PurgeCoordinator
   }
 
   async purge(request: PurgeRequest): Promise<PurgeReply> {
+    refuseOnStateCopy(this.env);
     return this.#as(Purges).purge(request);
   }
 

@@ -11,7 +11,7 @@ export function contentDigest(document: unknown): string {
   return `${hashKey(text, 1)}-${hashKey(text, 2)}`;
 }
 
-/** What `enable` and `weight` leave in a backend when they return it to its defaults. */
+/** What the API leaves in a backend that it returns to its defaults, as `enable` does. */
 const BACKEND_DEFAULTS: Readonly<Record<string, unknown>> = { state: 'active', weight: 1 };
 
 /** Like `contentDigest`, but a backend may state its defaults or omit them. */

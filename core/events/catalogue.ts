@@ -577,6 +577,44 @@ export const CATALOGUE = {
     message: (event: With<'path'>) => `${diskOf(event)} has free space again`,
     isFromHost: true,
   },
+  'disk-low': {
+    severity: 'warning',
+    when: "the state's disk is nearly down to its [reserve](reference/operations.md#full-disk), even without the cache",
+    message: (event: With<'path'>) => `${diskOf(event)} is nearly full`,
+    resolvedBy: 'disk-low-ended',
+    isFromHost: true,
+    incident: {
+      subject: 'disk',
+      todo: () =>
+        'Free space on that disk, or enlarge it. Until then little or nothing is cached, and writes that do not fit are ' +
+        'refused. Deleting keys makes room for other keys',
+    },
+  },
+  'disk-low-ended': {
+    severity: 'info',
+    when: 'the disk has space beyond its reserve again',
+    message: (event: With<'path'>) => `${diskOf(event)} has space for new data again`,
+    isFromHost: true,
+  },
+  'state-unwritable': {
+    severity: 'error',
+    when: 'a part of the state directory is read-only, or belongs to another user',
+    message: ({ path, reason }: With<'path' | 'reason'>) =>
+      `${plain(path)} cannot be written: ${plain(reason)}`,
+    resolvedBy: 'state-writable',
+    isFromHost: true,
+    incident: {
+      subject: 'state',
+      todo: () =>
+        "Give the whole state directory to the server's user (`chown -R`), or mount its disk writable. Then run " +
+        '`roundel restart`. Until then caching, key-value calls, purges and changes may fail',
+    },
+  },
+  'state-writable': {
+    severity: 'info',
+    when: 'the state directory can be written again',
+    isFromHost: true,
+  },
   'state-removed': {
     severity: 'error',
     when: 'the [state directory](backup.md#removed-state-directory) was removed or replaced while Roundel runs',

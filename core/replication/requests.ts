@@ -5,6 +5,7 @@
 import { boundMaxMsOf } from './apply/apply-bound.ts';
 import { isForClients, isRejectedAsMoved } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
+import { addsKeyData, checkDisk } from './disk-limit.ts';
 import { handleHandoverRequest } from './handover/requests.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
@@ -61,6 +62,7 @@ export function handleClients(step: Step, clients: readonly Client[]): void {
   const reason = notReadyReason(step.state);
   const call: Call = { isQueueFull: false };
   wake(step);
+  if (primary !== null) checkDisk(step, primary, clients);
   for (const { id, request } of clients) {
     if (request.type === 'suspect') handleSuspect(step, id, request.view);
     else if (request.type === 'bound') handleBound(step, id, request);
@@ -223,6 +225,11 @@ function handleCommand(
     reply(step, id, { type: 'not-ready', reason: 'storage-full' });
     return;
   }
+  if (primary.lacksDisk && addsKeyData(step, command)) {
+    // A primary that still recovers may not know yet that it has executed this request.
+    reply(step, id, { type: 'not-ready', reason: isNormal(state) ? 'disk-full' : 'recovering' });
+    return;
+  }
   if (!chunksOf(command).every((hash) => holdsChunk(step, hash))) {
     reply(step, id, { type: 'not-ready', reason: 'chunks-missing' });
     return;
@@ -234,8 +241,11 @@ function handleCommand(
     return;
   }
   if (command.type === 'fill' && !admitFill(step, primary, command)) item.command = asRefused(command);
+  if (command.type === 'fill' && primary.lacksDisk) item.command = { ...asRefused(command), value: NO_VALUE };
   enqueue(primary, { item, bytes, clients: [id] });
 }
+
+const NO_VALUE = { meta: '', body: { type: 'inline', bytes: new Uint8Array(0) } } as const;
 
 /** Replicas of every release refuse a token of another group. The fill still ends its lease. */
 function asRefused(fill: CommandOf<'fill'>): CommandOf<'fill'> {
@@ -267,6 +277,10 @@ function handleStage(
   const { chunkBytesMax } = step.state.limits;
   if (bytes.byteLength > chunkBytesMax) {
     reply(step, id, { type: 'too-large', bytes: bytes.byteLength, bytesMax: chunkBytesMax });
+    return;
+  }
+  if (primary.lacksDisk) {
+    reply(step, id, { type: 'not-ready', reason: 'disk-full' });
     return;
   }
   storeChunk(step, hash, bytes);

@@ -194,7 +194,7 @@ function isFinal(failure: FailedTry): boolean {
       return failure.overloaded;
     case 'not-ready':
       // Only an operator can end these conditions.
-      return failure.reason === 'majority-lost' || failure.reason === 'storage-full';
+      return ['majority-lost', 'storage-full', 'disk-full'].includes(failure.reason);
     case 'not-primary':
     case 'deposed':
     case 'timed-out':
@@ -206,11 +206,15 @@ function isFinal(failure: FailedTry): boolean {
 const NEXT_STEP: Readonly<Record<string, string>> = {
   locked: ': a transaction locks the key until it is applied, which needs the shard of its first key',
   'storage-full': ': the shard has no space for more tagged keys; delete or purge some',
+  'disk-full': ': the disk of the state directory is full; free space on it, or delete keys',
   moved: ': resharding is in progress, and no shard serves these keys yet; see `roundel status`',
   'majority-lost':
     ': most replicas have lost their storage; wait for those that are only unreachable, or reset the ' +
     'shard (`rebirth`) with "keep": true, which keeps what "?consistency=any" still shows',
 };
+
+/** Whether `describeFailure` has made this text of a refusal for lack of disk space. */
+export const meansFullDisk = (detail: string): boolean => detail.includes('(disk-full)');
 
 export function describeFailure(failure: FailedTry, replica: number): string {
   switch (failure.type) {

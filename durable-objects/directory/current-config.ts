@@ -5,6 +5,7 @@ import { type PackedConfig, packConfig, unpackConfig } from '../../core/config/p
 import { routedSince } from '../../core/config/routing/routing-history.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { ShardsOfState } from '../../core/config/validate/shards-of-state.ts';
+import { UNUSABLE_VERSION } from '../../core/directory/refusals.ts';
 import { type DiscoveredByPool, withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
 import type { VersionStore } from './version-store.ts';
 
@@ -70,7 +71,7 @@ export class CurrentConfig {
     if (!parsed.ok) {
       const first = parsed.errors[0];
       throw new Error(
-        `Cannot use configuration version ${version}: ${first?.path} ${first?.message}; apply another or roll back`,
+        `${UNUSABLE_VERSION} ${version}: ${first?.path} ${first?.message}; apply another or roll back`,
       );
     }
     return this.save(version, parsed.config);

@@ -1,7 +1,7 @@
-// Reads the free disk space of a self-hosted deployment from its supervisor (local/supervision/disk-service.ts), so
+// Reads the free disk space of a self-hosted deployment from its supervisor (local/disk/disk-service.ts), so
 // that a resize does not fill the disk.
 import type { DiskSpace } from '../../core/api/shard-job.ts';
-import { diskSpaceOf } from '../../core/resharding/job/disk-space.ts';
+import { diskSpaceOf } from '../../core/disk/reserve.ts';
 import { within } from '../../runtime/waiting.ts';
 
 export interface DiskEnv {

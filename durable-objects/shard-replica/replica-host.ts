@@ -7,14 +7,17 @@ import { RollbackDetector } from '../../core/purging/rollback-detector.ts';
 import { PROTOCOLS_UNDERSTOOD } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
+import type { DiskEnv } from '../directory/host-disk.ts';
 import type { EdgeHeader, ReplicaAddress } from '../interfaces/shard-replica.ts';
 import { directoryOf, type EnvWith, recordEvents } from '../shared/other-objects.ts';
+import { isStateCopy } from '../shared/state-copy.ts';
 import { SqliteCrawlJournal } from '../storage/crawl-journal.ts';
 import { readFact, writeFact } from '../storage/fact-table.ts';
 import { MigratingStorage } from '../storage/row-migration.ts';
 import { createTables } from '../storage/schema.ts';
 import { SqliteStore } from '../storage/sqlite-store.ts';
 import { verifyChunkHash } from './chunk-hash.ts';
+import { DiskAllowance } from './disk-allowance.ts';
 import { EvictionReport } from './eviction-report.ts';
 import { FillWaiters } from './fill-waiters.ts';
 import { MemoryShare } from './memory-share.ts';
@@ -28,7 +31,7 @@ import { ShardAdmission } from './shard-admission.ts';
 import { Watchers } from './watchers.ts';
 import { countedSql, WorkCount } from './work-count.ts';
 
-export type ReplicaEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'>;
+export type ReplicaEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'> & DiskEnv;
 
 export interface ReplicaHostParts {
   readonly ctx: DurableObjectState;
@@ -133,7 +136,9 @@ export class ReplicaHost {
     this.#isOnlyReplica = replicas.length === 1;
     const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, replicas, this.work);
     this.storage.resume();
+    const disk = this.#parts.env.ROUNDEL_DISK;
     const replica = new RunningReplica(this.store, {
+      disk: typeof disk?.fetch === 'function' ? new DiskAllowance(disk, `${this.#parts.ctx.id}`) : undefined,
       now: () => Date.now(),
       nonce: crypto.randomUUID(),
       isWatched: this.watchers.isWatched,
@@ -156,6 +161,7 @@ export class ReplicaHost {
   }
 
   async register(to: ReplicaAddress): Promise<Readiness> {
+    if (isStateCopy(this.#parts.env)) return { type: 'not-ready', reason: 'disk-full' };
     const outcome = await within(this.#registration.attempt(to), REGISTRATION_WAIT_MS);
     const isFirst = this.#running === null;
     const running = outcome?.type === 'born' ? this.bootIfRegistered() : null;

@@ -2,7 +2,9 @@
 // (persist, send, reply, set a timer). One event is one step, and its writes are one transaction. Then its messages and
 // replies leave in order, held back by the runtime's output gate until the transaction is durable. The protocol's
 // decisions are not made here: the reply to a call, or its failure, is the next event.
+
 import { freshMsOf } from '../../core/cache/stored-response.ts';
+import { growthOf } from '../../core/replication/disk-limit.ts';
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
 import type {
   BoundUpdate,
@@ -18,6 +20,7 @@ import {
   type TimerName,
 } from '../../core/replication/state/messages.ts';
 import type { ReplicaStore, Write } from '../../core/replication/state/store.ts';
+import type { DiskAllowance } from './disk-allowance.ts';
 
 type EventEffect = Extract<Effect, { type: 'event' }>;
 
@@ -37,6 +40,8 @@ export interface ReplicaDeps {
   readonly isWatched?: boolean;
   /** Called after the queued events have been processed, with the resulting state. Must not throw. */
   onStep?(state: ReplicaState): void;
+  /** Only when self-hosted. */
+  readonly disk?: DiskAllowance | undefined;
   readonly storage: {
     transactionSync(body: () => void): void;
     setAlarm(atMs: number): Promise<void>;
@@ -145,7 +150,7 @@ export class RunningReplica {
    */
   requestThen(request: ClientRequest, callback: Callback): void {
     const id = this.#registerWaiter(callback);
-    this.#dispatch({ type: 'client', id, request });
+    this.#dispatchWithSpace({ type: 'client', id, request });
     this.#armExpiry();
   }
 
@@ -159,7 +164,7 @@ export class RunningReplica {
       id: this.#registerWaiter(callback, nowMs),
       request,
     }));
-    this.#dispatch({ type: 'clients', clients });
+    this.#dispatchWithSpace({ type: 'clients', clients });
     this.#armExpiry();
   }
 
@@ -193,6 +198,20 @@ export class RunningReplica {
     return this.#lastId;
   }
 
+  /** A write may have to wait until the supervisor has made room for it. */
+  #dispatchWithSpace(event: Extract<ReplicaEvent, { type: 'client' | 'clients' }>): void {
+    const { state } = this;
+    const wait =
+      state.primary &&
+      this.#deps.disk?.spend(
+        { state, store: this.#store },
+        growthOf(event.type === 'client' ? [event] : event.clients),
+      );
+    // A step that throws has called `fail` already.
+    if (wait) wait.then(() => this.#dispatch(event)).catch(() => {});
+    else this.#dispatch(event);
+  }
+
   /** Steps never nest: a request that a reply's callback makes is queued, and processed before this call returns. */
   #dispatch(event: ReplicaEvent): void {
     if (this.#hasFailed) throw new Error('This replica has failed, and is about to restart');
@@ -205,6 +224,7 @@ export class RunningReplica {
         for (const effect of effects) this.#run(effect);
       }
       this.#deps.onStep?.(this.state);
+      this.#deps.disk?.follow({ state: this.state, store: this.#store });
     } catch (error) {
       this.#hasFailed = true;
       this.#deps.fail(error);

@@ -151,6 +151,12 @@ export class LogTable {
     this.#cutAt = { ...before, total };
   }
 
+  /** Deletes the truncated rows. Large ones could otherwise wait behind thousands of small ones to be overwritten. */
+  freeTruncated(): void {
+    this.#sql.exec('DELETE FROM log WHERE op <= ?', this.#before().op);
+    this.#firstRow = null;
+  }
+
   /** Resets the log after a snapshot of op `at` was installed. It keeps what follows that op, or nothing. */
   restart(at: Viewstamp, keepsSuffix: boolean): void {
     if (keepsSuffix) {

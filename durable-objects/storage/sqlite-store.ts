@@ -291,6 +291,7 @@ export class SqliteStore implements ReplicaStore {
         break;
       case 'truncatePrefix':
         this.#log.truncatePrefix(write.before);
+        if (write.frees) this.#log.freeTruncated();
         break;
       case 'forgetTombstones':
         this.#deleteTombstones(write.upTo);

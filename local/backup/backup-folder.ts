@@ -1,6 +1,7 @@
 // `--backups FOLDER` when self-hosted: a small HTTP server on a private Unix socket that writes the scheduled backups
 // which the Worker sends to it (durable-objects/backups/destination.ts). workerd's own disk service cannot append, sync
 // or keep a file private.
+
 import { once } from 'node:events';
 import { constants, existsSync } from 'node:fs';
 import { access, mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
@@ -8,6 +9,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { BACKUP_FILE, PARTIAL, withoutPartial } from '../../core/backup/backup-files.ts';
+import type { DiskKeeper } from '../disk/disk-keeper.ts';
 import { createServer } from '../support/http.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { socketFolder } from '../workerd/edge-processes.ts';
@@ -24,12 +26,13 @@ export async function serveBackupFolder(
   folder: string,
   statePath: string,
   socketPath?: string,
+  disk?: Pick<DiskKeeper, 'admits'>,
 ): Promise<BackupFolder> {
   const socket = socketPath ?? join(await socketFolder(statePath, SOCKET), SOCKET);
   // It is not created again: with its disk unmounted, backups would go to the wrong one.
   const missing = `the folder ${folder} is missing: create it, or mount its disk`;
   const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
-    handleRequest(folder, request).then(
+    handleRequest(folder, request, disk).then(
       (text) => response.end(text),
       (error: unknown) => response.writeHead(500).end(existsSync(folder) ? sentenceOf(error) : missing),
     );
@@ -54,13 +57,19 @@ export async function serveBackupFolder(
   };
 }
 
-async function handleRequest(folder: string, request: IncomingMessage): Promise<string> {
+async function handleRequest(
+  folder: string,
+  request: IncomingMessage,
+  disk?: Pick<DiskKeeper, 'admits'>,
+): Promise<string> {
   const body = await buffer(request);
   if (request.method === 'GET') return JSON.stringify(await readdir(folder));
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://backups');
   const name = pathname.slice(1);
   if (!BACKUP_FILE.test(withoutPartial(name))) throw new Error(`"${name}" is not the name of a backup`);
   const [path, at] = [join(folder, name), Number(searchParams.get('at'))];
+  if (request.method === 'PUT' && disk && !(await disk.admits(folder, body.length)))
+    throw new Error(`${folder} is on the disk of the state directory, which is nearly full`);
   if (request.method === 'PUT') await write(path + PARTIAL, at, body);
   else if (request.method === 'POST') await complete(folder, path, at);
   else await rm(path, { force: true });

@@ -1,11 +1,14 @@
 // Carries out the start of a server that has no predecessor: it opens the ports, runs the demo's origins if they are
 // needed, and prints the banner.
+
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import module from 'node:module';
 import { join } from 'node:path';
-import { sentenceOf } from '../support/start-error.ts';
+import { overwriteFile } from '../support/overwrite-file.ts';
+import { StartError, sentenceOf } from '../support/start-error.ts';
 import { rolesOf, socketFolder } from '../workerd/edge-processes.ts';
 import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
+import { UnusableConfig } from '../workerd/unusable-config.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './config/demo-config.ts';
 import {
   dropMarkerIfStateMayBeEmpty,
@@ -14,6 +17,7 @@ import {
   uploadsAtStart,
 } from './config/initial-config.ts';
 import { withRetries } from './config/with-retries.ts';
+import { copyIfFull, restartWhenFree } from './full-disk.ts';
 import { checkPorts } from './host/preflight.ts';
 import { processesToRun, setsConcurrencyLimit } from './host/processes-to-run.ts';
 import { startHostServices } from './host-services.ts';
@@ -43,12 +47,19 @@ export async function firstStart(
       : [{ host: options.host, port: options.redisPort, what: 'Redis clients', flag: '--redis-port' }]),
     ...(hasMocks ? mockPorts(options.mockPort) : []),
   ]);
-  const services = await startHostServices(plan, generation, context);
+  // Only a restart leads back from the copy.
+  const copy = generation ? await copyIfFull(state) : null;
+  if (copy) context.undo.push(copy.remove);
+  const services = await startHostServices(plan, generation, context, copy);
   if (options.accessLog === '-') firstProcess.onLine = (line) => services.accessLog?.write(line);
   const { config, offerMocks } = await prepareMocks(plan, context);
   dropMarkerIfStateMayBeEmpty(state);
-  const uploads = uploadsAtStart(config, state, notify);
-  const edge = await serveConfigured(plan, uploads, services.serving);
+  const uploads = uploadsAtStart(config, state, notify, copy !== null);
+  const edge = await serveConfigured(plan, uploads, services.serving).catch((error: unknown) => {
+    throw error instanceof UnusableConfig ? withWayOut(error, state.path) : error;
+  });
+  // The copy lacks the files of the alarms, which is no damage.
+  if (copy) edge.files.takeFindings();
   const supervised = await superviseEdge(plan, services, edge, context);
   // This resolves an incident that an earlier run may have left open.
   supervised.events.post('reload-succeeded', 'config');
@@ -74,10 +85,24 @@ export async function firstStart(
       lockFd: state.lockFd,
     };
   }
+  if (copy) void restartWhenFree(state, supervised, firstProcess, context);
   await greet(plan, edge, running);
   // Node would write its compile cache only at an orderly exit. Node 20 has none.
   module.flushCompileCache?.();
   return running;
+}
+
+/** No server runs that could show the stored configuration, and an unchanged file must not undo what else it has. */
+function withWayOut({ message, document }: UnusableConfig, statePath: string): StartError {
+  const file = join(statePath, 'stored-config.json');
+  try {
+    overwriteFile(file, `${JSON.stringify(document, null, 2)}\n`);
+    return new StartError(
+      `${message}. It is saved as ${file}: remove that field, and start with it as --config`,
+    );
+  } catch {
+    return new StartError(`${message}. Start with a changed --config file to replace it`);
+  }
 }
 
 async function ownSocketFolder(

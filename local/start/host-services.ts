@@ -7,12 +7,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isAccessLine } from '../../core/access-log/access-line.ts';
 import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
-import { measureForShards, serveDiskSpace } from '../supervision/disk-service.ts';
+import { DiskKeeper } from '../disk/disk-keeper.ts';
+import { serveDiskSpace } from '../disk/disk-service.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { callersFolder } from '../support/repository.ts';
 import { type Generation, pathOf } from '../workerd/edge-processes.ts';
 import { startGuard, stopGuard } from '../workerd/guard.ts';
 import type { ServedEdge, ServeOptions } from '../workerd/serve-edge.ts';
+import type { StateCopy } from '../workerd/state-copy.ts';
 import { serveConfigFile } from './config/file-service.ts';
 import { checkDescriptorLimit } from './host/preflight.ts';
 import { openAccessLog } from './output/access-log.ts';
@@ -27,6 +29,7 @@ export async function startHostServices(
   { options, state, given, variables, adminToken }: StartPlan,
   generation: Generation | undefined,
   { undo, undoAtExit }: StartContext,
+  copy: StateCopy | null = null,
 ) {
   const folder = callersFolder();
   let connectEvents: (events: EventPoster) => void = () => {};
@@ -48,6 +51,7 @@ export async function startHostServices(
   // Early, since the first workerd waits for it.
   startGuard();
   undoAtExit.push(stopGuard);
+  const diskKeeper = new DiskKeeper(state, notify);
   const backups =
     options.backups === null
       ? null
@@ -55,17 +59,18 @@ export async function startHostServices(
           resolve(folder, options.backups),
           state.path,
           generation && pathOf(generation, 'backups'),
+          diskKeeper,
         );
   undo.push(() => backups?.close());
-  let sliceBytes = () => 0;
-  const disk = await serveDiskSpace(() => measureForShards(state, sliceBytes()));
+  const disk = await serveDiskSpace(() => diskKeeper.measureWithoutCache(), diskKeeper);
   const configFile = await serveConfigFile(state.path);
   undo.push(disk.close, configFile.close);
   const serving: ServeOptions = {
-    state,
+    state: copy?.state ?? state,
     host: options.host,
     variables: {
       ...variables,
+      ...copy?.variables,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
       ROUNDEL_CORRUPTION_KEY: randomUUID(),
@@ -92,9 +97,11 @@ export async function startHostServices(
   return {
     serving,
     accessLog,
+    diskKeeper,
+    isOnCopy: copy !== null,
     /** Call when the edge runs. */
     connect(edge: ServedEdge, events: EventPoster): void {
-      sliceBytes = edge.sliceBytes;
+      diskKeeper.connect(edge);
       connectEvents(events);
     },
   };

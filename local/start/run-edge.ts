@@ -1,14 +1,14 @@
 // What every supervisor does once its workerd processes run: it supervises them, prints their events, publishes the
 // address, and reloads.
 
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { monitorDisk } from '../supervision/disk-monitor.ts';
+import { monitorDisk } from '../disk/disk-monitor.ts';
 import { EventPoster } from '../supervision/event-poster.ts';
 import { monitorState } from '../supervision/state-monitor.ts';
 import { Supervisor } from '../supervision/supervisor.ts';
 import { ADDRESS_FILE } from '../support/address-file.ts';
+import { overwriteFile, unlessFull } from '../support/overwrite-file.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
 import { sentenceOf } from '../support/start-error.ts';
@@ -57,7 +57,8 @@ export async function superviseEdge(
   } catch (error) {
     warn(`warning: cannot delete the replaced admin token: ${sentenceOf(error)}`);
   }
-  void monitorDisk(state.path, events, notify, untilNextRound);
+  if (!services.isOnCopy)
+    void monitorDisk({ state, keeper: services.diskKeeper, events, notify, wait: untilNextRound });
   void monitorState(state, events, notify, untilNextRound);
   return { edge, services, supervisor, events };
 }
@@ -106,6 +107,8 @@ export async function publishEdge(
   const reload = async () => {
     const secrets = plan.changedSecrets();
     if (secrets.length > 0) notify(`warning: ${secretsAdvice(secrets, flagsOf(plan))}`);
+    if (services.isOnCopy)
+      return notify('reload failed: the disk is full; a stop and start applies the file');
     if (file === null) return notify('no configuration to reload: started without --config');
     await reloadConfig({ path: file.path, statePath: state.path, control, events, notify });
   };
@@ -135,12 +138,13 @@ export async function publishEdge(
   undo.push(() => printer.stop());
   const url = publicUrl(edge, options.host);
   // The CLI finds the local server by this file.
-  writeFileSync(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`);
+  unlessFull(() => overwriteFile(join(state.path, ADDRESS_FILE), `${url}${edge.prefix}\n`));
   const { generation } = services.serving;
   if (generation) {
     const describe = async () => ({
       variables,
       warnings,
+      isOnCopy: services.isOnCopy,
       changedSecrets: plan.changedSecrets(),
       file: file?.path ?? null,
       config: await configInUse(edge),

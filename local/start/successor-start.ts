@@ -6,10 +6,15 @@ import { StartError, sentenceOf } from '../support/start-error.ts';
 import { versionOfPackage } from '../support/version-of-package.ts';
 import { type Control, clientOf, startTimeoutMs } from '../workerd/call-edge.ts';
 import { rolesOf } from '../workerd/edge-processes.ts';
-import { serveEdge } from '../workerd/serve-edge.ts';
+import { type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { canCallOnSockets } from '../workerd/socket-calls.ts';
 import { PROJECT_FILE } from './config/config-bytes.ts';
-import { dropMarkerIfStateMayBeEmpty, rememberSource, uploadsAtStart } from './config/initial-config.ts';
+import {
+  adoptionOf,
+  dropMarkerIfStateMayBeEmpty,
+  rememberSource,
+  uploadsAtStart,
+} from './config/initial-config.ts';
 import { secretsToBorrow } from './config/needed-secrets.ts';
 import { checkLater } from './config/run-check.ts';
 import { withRetries } from './config/with-retries.ts';
@@ -18,6 +23,7 @@ import type { StartPlan } from './plan-start.ts';
 import { readDescription } from './restart/description.ts';
 import { offerHandover, takeOver } from './restart/handover.ts';
 import { nextOf, type Succession, send } from './restart/handover-messages.ts';
+import { rehearse } from './restart/rehearsal.ts';
 import { flagsOf, publishEdge, type RunningEdge, superviseEdge } from './run-edge.ts';
 import { notify, type StartContext, warn } from './start-context.ts';
 
@@ -51,9 +57,20 @@ export async function successorStart(
   const running = { ...plan, variables: { ...plan.variables, ...borrowed } };
   const services = await startHostServices(running, generation, context);
 
-  const inherited = await takeOver(process, succession, services.serving);
+  const needsFile = await rehearse(
+    services.serving,
+    preparing(given && adoptionOf(given, state.path, undefined, true)),
+  );
+  // Visitors must meet neither a configuration that this release cannot use, nor an older one than they have had.
+  const prepare = needsFile || old?.isOnCopy ? preparing(upload) : null;
+  const inherited = await takeOver(process);
   const roles = rolesOf(succession.processes);
-  const edge = await serveEdge({ ...services.serving, roles, generation: { ...generation, inherited } });
+  const edge = await serveEdge({
+    ...services.serving,
+    roles,
+    prepare,
+    generation: { ...generation, inherited },
+  });
   try {
     const api = clientOf(withRetries(edge.control));
     if (!old?.config) await checkSecrets((await api.config()).config, null);
@@ -76,7 +93,7 @@ export async function successorStart(
   let problem: string | null = null;
   try {
     // Only now, since the old processes may lack a secret that the file names.
-    await upload?.(withRetries(untilApplied(edge.control)));
+    if (!prepare) await upload?.(withRetries(untilApplied(edge.control)));
     supervised.events.post('reload-succeeded', 'config');
   } catch (error) {
     problem = `${sentenceOf(error)}; the new process serves the previous configuration`;
@@ -93,7 +110,10 @@ export async function successorStart(
   return published;
 }
 
-/** A stored configuration keeps serving although a later release would not accept it anew, so it blocks no restart. */
+const preparing = (upload: ServeOptions['prepare']) =>
+  upload ? (control: Control) => upload(withRetries(control)) : null;
+
+/** Whether this release can use the stored configuration is for the rehearsal to find out. */
 const secretsIn = (text: string) =>
   checkLater(text, 'of the server').then(
     ({ secrets }) => secrets,

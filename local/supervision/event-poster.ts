@@ -50,7 +50,7 @@ export class EventPoster {
       subject: subject.slice(-SUBJECT_MAX),
       detail: truncated(detail),
     };
-    if (type === 'disk-full' || type === 'state-removed')
+    if (type === 'disk-full' || type === 'state-removed' || type === 'state-unwritable')
       this.#storageFaults.set(`${type} ${subject}`, event);
     this.#storageFaults.delete(`${problemResolvedBy(type)} ${subject}`);
     this.#unconfirmed = [...this.#unconfirmed, event].slice(this.#storageFaults.size - HOST_EVENTS_MAX);

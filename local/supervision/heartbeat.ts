@@ -62,7 +62,16 @@ export class Heartbeat {
 
   /** Resolves when it is the best time to drain (worker/processes/response-hold.ts), or the process has exited. */
   holdResponses(): Promise<unknown> {
-    const sent = request({ ...this.#target, method: 'PUT', agent: false });
+    return this.#call('PUT');
+  }
+
+  /** Tells the process that its objects are about to move (worker/processes/handover-grace.ts). */
+  announceHandover(): Promise<unknown> {
+    return this.#call('PATCH');
+  }
+
+  #call(method: string): Promise<unknown> {
+    const sent = request({ ...this.#target, method, agent: false });
     return new Promise((resolve) => sent.on('error', resolve).on('close', resolve).end());
   }
 

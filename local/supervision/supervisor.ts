@@ -105,6 +105,8 @@ export class Supervisor {
       this.#leaving.add({ workerd: standIn.first, heartbeat });
       this.#standIn = standIn.number;
     }
+    const callers = [...this.#watched.values(), ...this.#leaving].filter((one) => one !== first);
+    await within(Promise.all(callers.map(({ heartbeat }) => heartbeat.announceHandover())), BRIEF_MS);
     await edge.handover.keepFirstSockets();
     this.#watched.delete(0);
     this.#leaving.add(first);

@@ -1,5 +1,7 @@
 // Rewrites a small file in place. Truncating it first would release its blocks, and a full disk does not give them back.
+
 import { closeSync, constants, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { isDiskFull } from '../disk/measure-disk.ts';
 
 export function overwriteFile(path: string, text: string): void {
   const bytes = Buffer.from(text);
@@ -10,5 +12,14 @@ export function overwriteFile(path: string, text: string): void {
     ftruncateSync(fd, bytes.length);
   } finally {
     closeSync(fd);
+  }
+}
+
+/** For a file that only commands need, and without which a server on a full disk should still start. */
+export function unlessFull(write: () => void): void {
+  try {
+    write();
+  } catch (error) {
+    if (!isDiskFull(error)) throw error;
   }
 }

@@ -22,7 +22,8 @@ export const holdsAlarms = (file: string): boolean => file.endsWith(`/${ALARMS}`
 const isRateCounter = (file: string): boolean =>
   RATE_COUNTER_NAMES.some((name) => replicaFile(name) === file);
 
-const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(replicaFile)];
+/** The Directory and its witnesses. */
+export const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(replicaFile)];
 
 /** Lists the database files that exist or have left a WAL, and the alarms file of each class that has any. */
 export function objectFiles(objectsFolder: string): string[] {

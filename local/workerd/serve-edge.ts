@@ -1,8 +1,9 @@
 // Starts the product on plain workerd over a state folder: bundle, configuration, processes, readiness. `npm start` and
 // the end-to-end tests share it.
+
 import { existsSync, statSync } from 'node:fs';
 import type { RequestOptions } from 'node:http';
-import { NO_MAP } from '../../core/directory/refusals.ts';
+import { NO_MAP, UNUSABLE_CONFIG } from '../../core/directory/refusals.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { Bundle } from '../bundle/build-bundle.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
@@ -22,9 +23,10 @@ import { DamagedFiles } from './damaged-files.ts';
 import { EdgeProcesses, type Generation, type ProcessesInput, type ProcessRole } from './edge-processes.ts';
 import { startLogService } from './log-service.ts';
 import type { RunningWorkerd } from './run-workerd.ts';
-import { startSliceKeeper } from './slice-keeper.ts';
+import { type SliceKeeper, startSliceKeeper } from './slice-keeper.ts';
 import type { StateFolder } from './state-folder.ts';
 import { hasReplicas, replicasFolder } from './stored-objects.ts';
+import { unusableConfigOf } from './unusable-config.ts';
 import type { WorkerdConfigInput } from './workerd-config.ts';
 
 export interface ServeOptions {
@@ -80,8 +82,9 @@ export interface ServedEdge {
   >;
   /** Starts a process that serves the clients of the first, without its objects. */
   startStandIn(): Promise<ServedProcess & { readonly number: number }>;
-  /** The size of the slices on disk. */
-  sliceBytes(): number;
+  readonly slices: Pick<SliceKeeper, 'storedBytes' | 'free'>;
+  /** Calls worker/processes/heartbeat.ts. */
+  callPrivately(method: string, query?: string): Promise<EdgeResponse>;
 }
 
 export interface ServedProcess {
@@ -138,6 +141,9 @@ async function runPrepare(
       ports: [0],
       redisPort: undefined,
       roles: ['both'],
+      // The sockets of a predecessor are for the real edge.
+      generation: options.generation?.inherited ? undefined : options.generation,
+      isHidden: true,
     },
     files,
     ignoresSuspects,
@@ -152,7 +158,7 @@ async function runPrepare(
 /** With `ignoresSuspects`, it waits for readiness although a file is suspected of damage. */
 async function startProcesses(
   bundle: Bundle,
-  options: ServeOptions,
+  options: ServeOptions & { readonly isHidden?: true },
   files: DamagedFiles,
   ignoresSuspects: boolean,
 ): Promise<ServedEdge> {
@@ -243,13 +249,15 @@ async function startProcesses(
     const socketPath = processes.ownSocket(number);
     const addresses = socketPath === null ? running.ports.map((port) => ({ port })) : [{ socketPath }];
     try {
-      await Promise.all(
+      const outcomes = await Promise.all(
         addresses.map((address) =>
           untilReady(running, state, ignoresSuspects ? null : files, () =>
             control('/ready', { ...address, timeoutMs: startTimeoutMs() }),
           ),
         ),
       );
+      // The hidden edge is there to replace such a configuration.
+      if (outcomes.includes('unusable-config') && !options.isHidden) throw await unusableConfigOf(control);
     } catch (error) {
       await running.kill9();
       throw error;
@@ -289,7 +297,12 @@ async function startProcesses(
       },
       control,
       files,
-      sliceBytes: slices.storedBytes,
+      slices,
+      callPrivately: (method, query = '') =>
+        control(`/heartbeat${query}`, {
+          method,
+          headers: { 'Roundel-Heartbeat': variables.ROUNDEL_HEARTBEAT_KEY ?? '' },
+        }),
     };
   } catch (error) {
     await processes.kill9();
@@ -310,7 +323,7 @@ async function untilReady(
   state: StateFolder,
   files: DamagedFiles | null,
   checkReady: () => Promise<EdgeResponse>,
-): Promise<void> {
+): Promise<'ready' | 'unusable-config'> {
   const startedAt = performance.now();
   const ended = workerd.exited.then((why) => {
     throw new StartError(`workerd exited during startup: ${why}`);
@@ -325,13 +338,14 @@ async function untilReady(
     // A process that waits for its objects holds the probe, as it does every request.
     const response = await within(Promise.race([probe, ended]), SUSPECT_TIMEOUT_MS / 4);
     if (response !== null) {
-      if (typeof response !== 'string' && response.status === 200) return;
+      if (typeof response !== 'string' && response.status === 200) return 'ready';
       last =
         typeof response === 'string'
           ? response
           : `${response.status} ${response.body}`.replaceAll(/\s+/g, ' ');
       probe = null;
     }
+    if (last.includes(UNUSABLE_CONFIG)) return 'unusable-config';
     if (last.includes(NO_MAP)) {
       throw new StartError(
         `Cannot start: ${NO_MAP}, which a new shard map would hide. Restore ${state.objectsFolder} from a backup, ` +

@@ -1,15 +1,14 @@
 // Keeps the folder of slices within its limit, and away from the disk space that the shards need, by deleting the least
 // recently used files. Their modification times hold that order across restarts, since access times may be disabled.
+
 import { lstat, readdir, rm, rmdir, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-
-/** Above the disk monitor's threshold, so that all slices are gone before it warns. */
-export const RESERVED_BYTES = 1024 ** 3;
+import { CACHE_SHARE } from '../../core/disk/reserve.ts';
 
 export interface SliceLimits {
   bytesMax(): Promise<number>;
-  /** Of the folder's file system. */
-  freeBytes(): Promise<number>;
+  /** The free space beyond the reserve of the folder's file system. */
+  spareBytes(): Promise<number>;
 }
 
 const ignore = (): void => {};
@@ -73,22 +72,29 @@ export class SliceFolder {
     await this.#inTurn(async () => this.#sizes.size > 0 && this.#makeRoom(0));
   }
 
+  /** Deletes at least this much, or everything. */
+  free(bytes: number): Promise<void> {
+    return this.#inTurn(() => this.#shrinkTo(this.#bytes - bytes));
+  }
+
   async #makeRoom(size: number): Promise<string | null> {
     const bytesMax = await this.#limits.bytesMax();
-    const onDisk = (await this.#limits.freeBytes()) + this.#bytes - RESERVED_BYTES;
+    const onDisk = CACHE_SHARE * ((await this.#limits.spareBytes()) + this.#bytes);
     const capacity = Math.max(0, Math.min(bytesMax, onDisk));
     if (size > capacity)
-      return size > bytesMax
-        ? 'cache.slicesBytesMax is less than a slice'
-        : 'less than 1 GiB of the disk is free';
+      return size > bytesMax ? 'cache.slicesBytesMax is less than a slice' : 'the disk is nearly full';
+    await this.#shrinkTo(capacity - size);
+    return null;
+  }
+
+  async #shrinkTo(bytes: number): Promise<void> {
     for (const name of this.#sizes.keys()) {
-      if (this.#bytes + size <= capacity) break;
+      if (this.#bytes <= bytes) break;
       this.#forget(name);
       await rm(join(this.#path, name)).catch(ignore);
       // This fails while the generation has other slices.
       await rmdir(join(this.#path, dirname(name))).catch(ignore);
     }
-    return null;
   }
 
   #count(name: string, size: number): void {

@@ -1,7 +1,8 @@
 // The service at which all workerd processes ask for room before they write a slice, and report the slices that they
 // use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it.
-import { statfs } from 'node:fs/promises';
+
 import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/values/slices-limit.ts';
+import { spareOn } from '../disk/measure-disk.ts';
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import { type Control, clientOf } from './call-edge.ts';
 import { SliceFolder } from './slice-folder.ts';
@@ -9,6 +10,7 @@ import { SliceFolder } from './slice-folder.ts';
 export interface SliceKeeper extends LoopbackService {
   readonly folder: string;
   storedBytes(): number;
+  free(bytes: number): Promise<void>;
 }
 
 const TRIM_INTERVAL_MS = 1_000;
@@ -19,11 +21,7 @@ const CALL = /^\/(admit|use)\/([\w-]+\/\d+)\?size=(\d+)$/;
 export async function startSliceKeeper(folder: string, control: Control): Promise<SliceKeeper> {
   const slices = new SliceFolder(folder, {
     bytesMax: configuredLimit(control),
-    async freeBytes() {
-      const space = await statfs(folder).catch(() => null);
-      // Some file systems report no sizes.
-      return space?.blocks ? space.bavail * space.bsize : Infinity;
-    },
+    spareBytes: () => spareOn(folder),
   });
   const service = await serveOnLoopback(async ({ url = '' }, response) => {
     const [, action, name, size] = CALL.exec(url) ?? [];
@@ -33,7 +31,7 @@ export async function startSliceKeeper(folder: string, control: Control): Promis
       : slices.admit(name, Number(size)));
     response.writeHead(refusal ? 507 : 204).end(refusal ?? undefined);
   });
-  void slices.scan();
+  const scanned = slices.scan();
   const timers = [
     setInterval(() => void slices.trim(), TRIM_INTERVAL_MS).unref(),
     setInterval(() => void slices.scan(), SCAN_INTERVAL_MS).unref(),
@@ -42,6 +40,7 @@ export async function startSliceKeeper(folder: string, control: Control): Promis
     ...service,
     folder,
     storedBytes: () => slices.bytes,
+    free: (bytes) => scanned.then(() => slices.free(bytes)),
     close() {
       for (const timer of timers) clearInterval(timer);
       service.close();

@@ -7,6 +7,7 @@ import {
   existsSync,
   mkdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -15,7 +16,7 @@ import { dirname, join } from 'node:path';
 import { decodeText } from '../../core/decode-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { type LockResult, lockDirectory } from '../support/directory-lock.ts';
-import { overwriteFile } from '../support/overwrite-file.ts';
+import { overwriteFile, unlessFull } from '../support/overwrite-file.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { commandOf, isRunning } from './process-table.ts';
 import { checkToken } from './worker-settings.ts';
@@ -94,7 +95,9 @@ export async function openStateFolder(
       notify(
         `warning: cannot lock ${path} (${lock.reason}); a second start from another container would go unnoticed`,
       );
-    if (lock) writePidFile([]);
+    // The PID file takes over the block of a file that every start writes anew, so a full disk can hold it.
+    if (lock && !existsSync(pidFilePath) && existsSync(configFile)) renameSync(configFile, pidFilePath);
+    if (lock) unlessFull(() => writePidFile([]));
   } catch (error) {
     unlock();
     if (error instanceof StartError) throw error;
@@ -128,7 +131,14 @@ export async function openStateFolder(
       }
     },
     release: () => {
-      if (readPidFile(pidFilePath)?.pid === process.pid) rmSync(pidFilePath, { force: true });
+      try {
+        if (readPidFile(pidFilePath)?.pid === process.pid) {
+          if (existsSync(configFile)) rmSync(pidFilePath);
+          else renameSync(pidFilePath, configFile);
+        }
+      } catch {
+        // The directory may have become read-only. The next start sees that this process is gone.
+      }
       unlock();
     },
   };
@@ -215,6 +225,10 @@ function readOrCreateToken(file: string): string {
     }
   }
   const token = randomBytes(24).toString('base64url');
-  writeFileSync(file, `${token}\n`, { mode: 0o600 });
+  try {
+    writeFileSync(file, `${token}\n`, { mode: 0o600 });
+  } catch (error) {
+    throw new StartError(`Cannot write ${file}: ${sentenceOf(error)}; set ROUNDEL_ADMIN_TOKEN instead`);
+  }
   return token;
 }

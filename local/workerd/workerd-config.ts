@@ -45,7 +45,7 @@ export interface WorkerdConfigInput {
   readonly variables: readonly string[];
   /** Unix socket of `--backups` (local/backup/backup-folder.ts). */
   readonly backupsSocket?: string | undefined;
-  /** local/supervision/disk-service.ts. Without it, jobs do not check the disk. */
+  /** local/disk/disk-service.ts. Without it, nothing checks the disk. */
   readonly disk?: LoopbackService | undefined;
   /** local/start/config/file-service.ts. Without it, no put counts as the server's file. */
   readonly configFile?: LoopbackService | undefined;

@@ -18,7 +18,7 @@ let product: Product;
 let measure = () => PLENTY;
 
 beforeAll(async () => {
-  product = await startProduct({ disk: async () => ({ freeBytes: measure(), totalBytes: 100 * MB }) });
+  product = await startProduct({ disk: async () => ({ freeBytes: measure(), totalBytes: 50 * MB }) });
   for (const key of 'abcd') await product.api.text(`/v1/kv/app/${key}`, { method: 'PUT', body: VALUE });
 });
 afterEach(() => {

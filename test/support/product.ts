@@ -1,12 +1,14 @@
 // The end-to-end test fixture. It starts workerd through the code behind `npm start`, on free ports and with its own
 // state folder, together with scripted origins and optionally the Cloudflare emulator.
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { serveBackupFolder } from '../../local/backup/backup-folder.ts';
+import { serveDiskSpace } from '../../local/disk/disk-service.ts';
+import type { MeasuredDisk } from '../../local/disk/measure-disk.ts';
 import { adoptConfig } from '../../local/start/config/adopt-config.ts';
-import { type MeasuredDisk, serveDiskSpace } from '../../local/supervision/disk-service.ts';
 import { callEdge } from '../../local/workerd/call-edge.ts';
 import { type ServedEdge, serveEdge } from '../../local/workerd/serve-edge.ts';
 import { openStateFolder, type StateFolder } from '../../local/workerd/state-folder.ts';

@@ -1,11 +1,13 @@
 // Responds to the liveness check of the self-hosted supervisor (local/supervision/heartbeat.ts). It waits for no Durable
 // Object, so it shows only that this process runs. The request stays open, and a byte in its body starts the drain
-// (graceful shutdown). A PUT prepares for the drain of a restart.
+// (graceful shutdown). A PATCH announces a restart, and a PUT prepares for its drain. GET and DELETE are for cache-shards.ts.
 
 import { beginDrain } from '../../runtime/drain.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { LINE_BATCH_MS } from '../telemetry/batched-lines.ts';
+import { emptyCacheGroup, listGroups } from './cache-shards.ts';
+import { expectHandover } from './handover-grace.ts';
 import { responseHold } from './response-hold.ts';
 
 const TELEMETRY_TIMEOUT_MS = 500;
@@ -26,6 +28,13 @@ export function handleHeartbeat(
   executionCtx: ExecutionContext,
 ): Response | Promise<Response> {
   if (request.method === 'PUT') return responseHold.begin().then(() => new Response());
+  if (request.method === 'GET') return listGroups(edge);
+  if (request.method === 'DELETE')
+    return emptyCacheGroup(edge, new URL(request.url).searchParams.get('group') ?? '');
+  if (request.method === 'PATCH') {
+    expectHandover();
+    return new Response();
+  }
   const { readable, writable } = new IdentityTransformStream();
   const listen = async () => {
     if ((await request.arrayBuffer()).byteLength > 0) {

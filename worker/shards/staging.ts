@@ -1,6 +1,7 @@
 // Staging: uploads a large body to a shard in chunks ahead of its write, so that the logged command only names their
 // hashes and no log entry grows with the body. A small body travels inline. Chunks are not sent while the body is still
 // arriving: one that is truncated, too long or overtaken by a purge would have been written for nothing.
+
 import { free, lengthOf, type Segments, sliceOf } from '../../core/cache/coalescing/segments.ts';
 import { concat } from '../../core/concat.ts';
 import { CHUNKS_AT_ONCE } from '../../core/replication/state/body-chunks.ts';
@@ -11,6 +12,7 @@ import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { ReplicaRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
+import { handoverGraceMs } from '../processes/handover-grace.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
 
 export type UnstagedCommand =
@@ -38,7 +40,7 @@ const WRITE_DEADLINE_MS = 5_000;
 const CHUNK_DEADLINE_MS = 1_000;
 
 export function writeDeadlineMs(chunks: readonly Chunk[]): number {
-  return WRITE_DEADLINE_MS + chunks.length * CHUNK_DEADLINE_MS;
+  return WRITE_DEADLINE_MS + chunks.length * CHUNK_DEADLINE_MS + handoverGraceMs();
 }
 
 /** The command as it will be logged, and the chunks that it names. */

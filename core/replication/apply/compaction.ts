@@ -20,6 +20,8 @@ const SWEEP_OPS_MAX = 4_096;
 
 /** Most entries removed from the log in one step, so that no step takes long. */
 const COMPACT_ENTRIES_MAX = 512;
+/** On a small disk, this share of the database's limit replaces the log's lower limits. */
+const LOG_DISK_SHARE = 1 / 8;
 
 /**
  * Whether the first outcome of a request id still counts when the id comes again at (`op`, `t`). It is forgotten once
@@ -52,7 +54,8 @@ export function compactAndSweep(step: Step): Write[] {
     );
   }
   const before = compactLog(step);
-  if (before !== null) writes.push({ type: 'truncatePrefix', before });
+  const isOnDisk = state.limits.diskBytesMax < Infinity;
+  if (before !== null) writes.push({ type: 'truncatePrefix', before, ...(isOnDisk && { frees: true }) });
   return writes;
 }
 
@@ -64,7 +67,9 @@ export function compactAndSweep(step: Step): Write[] {
 function compactLog(step: Step): Viewstamp | null {
   const { state, store } = step;
   const { log, limits, head } = state;
-  const overLower = (op: number): boolean => log.last.op - op >= limits.logOps && log.bytes > limits.logBytes;
+  const overLower = (op: number): boolean =>
+    (log.last.op - op >= limits.logOps && log.bytes > limits.logBytes) ||
+    log.bytes > LOG_DISK_SHARE * limits.diskBytesMax;
   const overUpper = (op: number): boolean =>
     log.last.op - op >= limits.logOpsMax || log.bytes > limits.logBytesMax;
   const first = log.before.op + 1;

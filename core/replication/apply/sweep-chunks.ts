@@ -1,14 +1,18 @@
 // Garbage collection of chunks (the pieces in which large values are stored) that no row, prepared transaction or log
 // entry references. Each replica sweeps independently, because no command's result depends on unused chunks.
 
+import { takeReclaimTurn } from '../disk-limit.ts';
 import { chunksOf } from '../state/body-chunks.ts';
 import { CHUNK_TTL_MS } from '../state/limits.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
+import { CHUNK_BYTES } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
 import { chunksOfIntents } from '../transactions/intents.ts';
 
 const SWEEP_RETRY_MS = 5_000;
+/** On a small disk, unused chunks may take this share of the database's limit. */
+const UNUSED_DISK_SHARE = 1 / 16;
 
 /** When the next sweep is due, by the replica's clock; Infinity if no chunk can be unused. */
 export function sweepDueAt({ maintenance: { unusedAt } }: ReplicaState): number {
@@ -41,7 +45,11 @@ export function sweepOldChunks(step: Step): void {
  */
 export function sweepYoungChunks(step: Step): void {
   const { state, nowMs } = step;
-  if (state.maintenance.stagedBytes < state.limits.sweepEveryBytes) return;
+  const { sweepEveryBytes, diskBytesMax } = state.limits;
+  const isDue =
+    state.maintenance.stagedBytes >=
+    Math.min(sweepEveryBytes, Math.max(CHUNK_BYTES, UNUSED_DISK_SHARE * diskBytesMax));
+  if (!takeReclaimTurn(step) && !isDue) return;
   const inUse = [...state.chunksInUse].filter(([, at]) => at + CHUNK_TTL_MS > nowMs).map(([hash]) => hash);
   inUse.push(...chunksOfIntents(step));
   step.sweep = { type: 'sweepChunks', stagedBefore: nowMs + 1, spared: [...inUse, ...queuedChunks(state)] };

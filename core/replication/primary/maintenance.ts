@@ -79,8 +79,9 @@ export function handleAlarm(step: Step): void {
 /** Call it in every step of a primary that is awake, after the queue is logged. */
 export function freeSpace(step: Step, primary: PrimaryState): void {
   const { head, limits } = step.state;
-  const isWanted = primary.capacityWantedAt !== null;
-  const isOver = head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
+  const isWanted = primary.capacityWantedAt !== null || primary.lacksDisk;
+  const isOver =
+    limits.isDiskShort || head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
   if (isWanted) expireEntriesNow(step, primary);
   discardSome(step, primary, isWanted ? 'write' : isOver ? 'evictions' : 'none');
   proposeEvictions(step, primary);
@@ -151,7 +152,7 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   const { state, store } = step;
   const { head, limits } = state;
   const slack = mayHoldPurged(state, primary) ? PURGED_SLACK : 1;
-  const httpExcess = head.httpBytes - slack * limits.httpBytesMax;
+  const httpExcess = head.httpBytes - Math.min(slack * limits.httpBytesMax, primary.httpBytesOnDiskMax);
   const kvExcess = head.kvBytes - slack * limits.kvBytesMax;
   if ((httpExcess <= 0 && kvExcess <= 0) || primary.evicting > 0 || !isNormal(state)) return;
   // A closed group must not evict: purged entries of its sources still count, and an evicted entry would not be sent

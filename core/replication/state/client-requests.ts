@@ -308,6 +308,8 @@ export type NotReady =
   | 'majority-lost'
   /** Entries with tags are refused because the storage has reached `storageBytesMax`. */
   | 'storage-full'
+  /** Self-hosted: the disk has no space beyond its reserve. */
+  | 'disk-full'
   | 'chunks-missing'
   /** A transaction across shards has an intent on the key. Nothing was done. */
   | 'locked'

@@ -75,6 +75,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
     maintenance,
     storedMaintenance: maintenance,
     chunksInUse: new Map(),
+    peakBytes: 0,
     heldRows: new Map(),
     isWatched: false,
     nextExpiryAt: null,

@@ -26,6 +26,9 @@ export const DEFAULT_LIMITS = {
    * Cloudflare's 10 GB not even a delete could be logged.
    */
   storageBytesMax: 8_000_000_000,
+  /** Self-hosted: the size to which the disk lets the database grow, and whether it is near that (disk-limit.ts). */
+  diskBytesMax: Infinity,
+  isDiskShort: false,
   /** Most rows of one key. The primary logs it with each fill (primary/variant-limit.ts). */
   variantsMax: 64,
   /** Most marks of recent changes that a replica remembers for edges (copies). */

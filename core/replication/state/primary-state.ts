@@ -250,6 +250,10 @@ export interface PrimaryState {
    * not.
    */
   capacityWantedAt: number | null;
+  /** The size to which responses are evicted for lack of disk space. */
+  httpBytesOnDiskMax: number;
+  /** The last write did not fit on the disk. */
+  lacksDisk: boolean;
   /**
    * True if tombstones or request ids may be stored that the replicas can delete only after a further op
    * (primary/leftovers.ts).
@@ -332,6 +336,8 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     evicted: new Map(),
     awaited: null,
     capacityWantedAt: null,
+    httpBytesOnDiskMax: Infinity,
+    lacksDisk: false,
     mayHaveLeftovers: false,
     throttle: null,
     pause: null,

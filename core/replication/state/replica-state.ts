@@ -225,6 +225,8 @@ export interface ReplicaState {
   storedMaintenance: MaintenanceRecord;
   /** Chunks that were stored and are not logged yet, or that are being read, and since when; the oldest first. */
   readonly chunksInUse: Map<string, number>;
+  /** The most bytes of rows since deleted ones were last freed for lack of disk space. */
+  peakBytes: number;
   /** Rows as they were at an op, for exports (backup/held-rows); the least recently used first. null = no live row. */
   readonly heldRows: Map<string, ReadonlyMap<string, Row | null>>;
   /**

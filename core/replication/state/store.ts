@@ -308,7 +308,8 @@ export type Write =
   /** Removes every entry with `op >= fromOp`. */
   | { readonly type: 'truncateSuffix'; readonly fromOp: number }
   /** Removes every entry with `op <= before.op`. `before` is then the viewstamp before the first entry. */
-  | { readonly type: 'truncatePrefix'; readonly before: Viewstamp }
+  /** `frees`: the space of the entries is needed for other data. */
+  | { readonly type: 'truncatePrefix'; readonly before: Viewstamp; readonly frees?: true }
   | ({ readonly type: 'applied' } & AppliedHead)
   | { readonly type: 'putRow'; readonly row: Row }
   | { readonly type: 'deleteRow'; readonly address: RowAddress }

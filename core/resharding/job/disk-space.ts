@@ -1,20 +1,15 @@
 // Estimates whether a resize or restore fits on a self-hosted disk, which holds every replica of the old and the new
 // shards at the same time.
+
 import type { DiskSpace } from '../../api/shard-job.ts';
+import { spareBytes, WAL_BYTES } from '../../disk/reserve.ts';
 import { DEFAULT_LIMITS } from '../../replication/state/limits.ts';
 import { megabytes } from '../../text/megabytes.ts';
 
-const MIB = 1024 * 1024;
-/** Jobs leave this share of the disk to clients' writes and to a cancellation, within the two bounds. */
-const RESERVE_RATIO = 0.05;
-const RESERVE_BYTES_MIN = 16 * MIB;
-const RESERVE_BYTES_MAX = 256 * MIB;
 /** SQLite's pages are not filled completely. */
 const PAGE_FACTOR = 1.2;
 /** Indexes, and the columns that the byte totals of a shard leave out. */
 const ENTRY_BYTES = 150;
-/** SQLite checkpoints its write-ahead log at 1,000 pages of 4 KiB (https://sqlite.org/wal.html#ckpt). */
-const WAL_BYTES = 4 * MIB;
 /** Each page of a copy adds the changed parts of several tables to that log, however few keys a shard gets from it. */
 const COMMIT_BYTES = 48 * 1024;
 
@@ -30,14 +25,9 @@ export interface DataSize {
   readonly bytes: number;
 }
 
-export function diskSpaceOf(freeBytes: number, totalBytes: number): DiskSpace {
-  const share = Math.round(RESERVE_RATIO * totalBytes);
-  return { freeBytes, reservedBytes: Math.min(Math.max(share, RESERVE_BYTES_MIN), RESERVE_BYTES_MAX) };
-}
-
 /** What a job may still write. Without a disk, as on Cloudflare, there is no limit. */
 export function usableBytes(disk: DiskSpace | undefined): number {
-  return disk === undefined ? Infinity : Math.max(0, disk.freeBytes - disk.reservedBytes);
+  return Math.max(0, spareBytes(disk));
 }
 
 /** An estimate of the disk space that the data takes in `count` new shards, with all their replicas. */

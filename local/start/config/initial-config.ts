@@ -109,6 +109,7 @@ export function uploadsAtStart(
   config: InitialConfig | null,
   { path, objectsFolder }: Pick<StateFolder, 'path' | 'objectsFolder'>,
   notify: (line: string) => void,
+  isOnCopy = false,
 ): StartSteps {
   const printed = new Set<string>();
   const notifyOnce = (line: string) => {
@@ -125,13 +126,13 @@ export function uploadsAtStart(
     for (const line of lines.flat()) notifyOnce(line);
   };
   if (config === null) return { report };
-  const before = adoptionOf(config, path, notifyOnce);
+  const before = adoptionOf(config, path, notifyOnce, isOnCopy);
   if (before) return { before, report };
   if (hasReplicas(objectsFolder)) return { report };
   // Without shards, a Directory whose files turn out to be damaged starts empty instead of refusing to start.
   const after = async (control: Control) => {
     if ((await currentConfig(control)).version > 1) return false;
-    await uploadOf(config, path, notifyOnce)(control);
+    await uploadOf(config, path, notifyOnce, isOnCopy)(control);
     return (await currentConfig(control)).version > 1;
   };
   return { after, report };
@@ -142,12 +143,19 @@ export function adoptionOf(
   config: InitialConfig,
   stateFolder: string,
   notify: (line: string) => void = () => {},
+  isOnCopy = false,
 ): Upload | null {
   const isGiven = isMarked(config, stateFolder) && !markerIn(stateFolder).endsWith(EDITED);
-  return isGiven ? null : uploadOf(config, stateFolder, notify);
+  return isGiven ? null : uploadOf(config, stateFolder, notify, isOnCopy);
 }
 
-function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: string) => void): Upload {
+/** `isOnCopy`: the edge runs on a temporary copy of the state, so the marker stays as it is. */
+function uploadOf(
+  config: InitialConfig,
+  stateFolder: string,
+  notify: (line: string) => void,
+  isOnCopy: boolean,
+): Upload {
   const markerFile = markerFileOf(stateFolder);
   return async (control) => {
     const source = lastSource(stateFolder);
@@ -166,7 +174,7 @@ function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: str
       return;
     }
     // If the response is lost, the old marker would name a file that is not the last one given.
-    rmSync(markerFile, { force: true });
+    if (!isOnCopy) rmSync(markerFile, { force: true });
     const what = config.type === 'file' ? config.path : NAMES[config.type];
     const file = config.type === 'file' ? config.path : undefined;
     const version = await adoptConfig(control, config.text, what, notify, file);
@@ -178,7 +186,7 @@ function uploadOf(config: InitialConfig, stateFolder: string, notify: (line: str
       );
     }
     // Without the marker, the next start only repeats this step.
-    await writeFile(markerFile, digestLine(config)).catch(() => {});
+    if (!isOnCopy) await writeFile(markerFile, digestLine(config)).catch(() => {});
   };
 }
 

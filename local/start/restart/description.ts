@@ -29,6 +29,8 @@ export interface Description {
   readonly config: object | null;
   /** The path of the configuration file in use. */
   readonly file: string | null;
+  /** It runs on a temporary copy of the state, so the stored configuration may be older than the one in use. */
+  readonly isOnCopy?: boolean;
   /** Those of its start. */
   readonly warnings: readonly string[];
   /** The variables that .dev.vars has changed since then. */

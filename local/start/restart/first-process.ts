@@ -64,7 +64,7 @@ export class FirstProcess {
     const server = createServer({ allowHalfOpen: true }, async (socket) => {
       socket.on('error', () => {});
       const problem = await text(socket.iterator({ destroyOnReturn: false }))
-        .then((request) => this.#restart(JSON.parse(request)))
+        .then((request) => this.restart(JSON.parse(request)))
         .catch(sentenceOf);
       socket.end(JSON.stringify({ problem } satisfies RestartReply));
     });
@@ -82,7 +82,8 @@ export class FirstProcess {
     await Promise.allSettled([...this.#children].map((child) => once(child, 'close')));
   }
 
-  async #restart({ environment = this.#environment }: RestartRequest): Promise<string | null> {
+  /** Resolves with what went wrong, or with null. */
+  async restart({ environment = this.#environment }: RestartRequest): Promise<string | null> {
     const action = await this.#lifecycle.dispatchWhenDue('restart-requested');
     const { started } = this;
     if (this.#isRestarting) return 'another restart is under way';

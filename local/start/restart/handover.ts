@@ -1,14 +1,11 @@
 // The two sides of a restart. Only one process may have the objects' storage open, so the old supervisor stops that one
 // first, and its others keep serving until the successor is ready.
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Supervisor } from '../../supervision/supervisor.ts';
 import { sentenceOf } from '../../support/start-error.ts';
 import type { Sockets } from '../../workerd/edge-processes.ts';
-import { type ServedEdge, type ServeOptions, serveEdge } from '../../workerd/serve-edge.ts';
+import type { ServedEdge } from '../../workerd/serve-edge.ts';
 import { SharedSocket } from '../../workerd/shared-port.ts';
-import { openStateFolder } from '../../workerd/state-folder.ts';
-import { type Link, nextOf, onMessage, type Succession, send } from './handover-messages.ts';
+import { type Link, nextOf, onMessage, send } from './handover-messages.ts';
 
 /** `onRetired`: a successor serves, and only requests in flight are left here. */
 export function offerHandover(
@@ -43,24 +40,8 @@ export function offerHandover(
   });
 }
 
-/**
- * Resolves with the sockets of each process, once the storage is free. Throws a StartError, with the old supervisor
- * undisturbed, if this release does not even start on an empty state directory.
- */
-export async function takeOver(
-  link: Link,
-  { socketFolder, generation }: Succession,
-  serving: ServeOptions,
-): Promise<Map<number, Sockets>> {
-  const state = await openStateFolder(join(socketFolder, `trial.${generation}`));
-  try {
-    const { variables, bundle, onLine } = serving;
-    const trial = await serveEdge({ state, host: '127.0.0.1', ports: [0], variables, bundle, onLine });
-    await trial.workerd.kill9();
-  } finally {
-    state.release();
-    rmSync(state.path, { recursive: true, force: true });
-  }
+/** Resolves with the sockets of each process, once the storage is free. */
+export async function takeOver(link: Link): Promise<Map<number, Sockets>> {
   const sockets = new Map<number, Sockets>();
   onMessage(link, 'socket', ({ process, name, port }, handle) =>
     sockets.set(process, { ...sockets.get(process), [name]: new SharedSocket(port, handle) }),

@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
 import { DEFAULT_SLICES_BYTES_MAX } from '../../../core/config/values/slices-limit.ts';
-import { measureForShards } from '../../../local/supervision/disk-service.ts';
-import { RESERVED_BYTES, SliceFolder } from '../../../local/workerd/slice-folder.ts';
+import { CACHE_SHARE } from '../../../core/disk/reserve.ts';
+import { DiskKeeper } from '../../../local/disk/disk-keeper.ts';
+import { SliceFolder } from '../../../local/workerd/slice-folder.ts';
 import { startSliceKeeper } from '../../../local/workerd/slice-keeper.ts';
+import type { StateFolder } from '../../../local/workerd/state-folder.ts';
 
 const SIZE = 100;
 let path: string;
@@ -22,7 +24,7 @@ const stored = () =>
 const open = () =>
   new SliceFolder(path, {
     bytesMax: async () => room.limit * SIZE,
-    freeBytes: async () => RESERVED_BYTES + (room.disk - stored().length) * SIZE,
+    spareBytes: async () => Math.ceil((room.disk / CACHE_SHARE - stored().length) * SIZE),
   });
 
 function write(name: string, atSeconds = 1_000): void {
@@ -68,6 +70,12 @@ it('gives up all slices, and admits none, until the disk has its reserve again',
   await put('a/2');
 });
 
+it('frees what another writer needs', async () => {
+  await put('a/0', 'a/1', 'a/2');
+  await folder.free(SIZE + 1);
+  expect(stored()).toEqual(['a/2']);
+});
+
 it('counts a slice that is written again once', async () => {
   await put('a/0', 'a/0');
   await folder.use('a/0', SIZE);
@@ -99,8 +107,14 @@ it('goes on when files were deleted by others', async () => {
 
 it('counts the space of slices as free for a resize', async () => {
   const petabyte = 1e15;
-  const freeWith = async (slicesFolder: string) =>
-    (await measureForShards({ path, slicesFolder }, petabyte)).freeBytes;
+  const freeWith = async (slicesFolder: string) => {
+    const keeper = new DiskKeeper({ path, slicesFolder } as StateFolder, () => {});
+    keeper.connect({
+      callPrivately: async () => ({ status: 200, body: '[]' }),
+      slices: { storedBytes: () => petabyte, free: async () => {} },
+    });
+    return (await keeper.measureWithoutCache()).freeBytes;
+  };
   expect(await freeWith(path)).toBeGreaterThan(petabyte);
   // Another file system.
   expect(await freeWith('/dev')).toBeLessThan(petabyte);

@@ -55,7 +55,8 @@ async function record(call: Call, events: readonly HostEvent[]): Promise<void> {
   const { held, alerts } = hostStateOf(edge);
   const isDiskFull = held.mergeWith(null, edge.now()).active.some(isFullDisk);
   // On a full disk Telemetry may well store an event, and then fail to run the alarm that sends the alert.
-  if (events.some(({ type }) => type.startsWith('disk-'))) await sendFallbackAlerts(call, events);
+  if (events.some(({ type }) => type === 'disk-full' || type === 'disk-recovered'))
+    await sendFallbackAlerts(call, events);
   const { recent } = await callTelemetry(call, 'store the events', async (telemetry) => {
     if (alerts.isSending(edge.now())) throw new Error('an alert for them is still being sent');
     await telemetry.recordHostEvents(events, alerts.deliveries);
@@ -67,7 +68,7 @@ async function record(call: Call, events: readonly HostEvent[]): Promise<void> {
   if (!isDiskFull) alerts.handOver();
   const hasRecovered = recent.some(
     ({ event, receivedAt }) =>
-      (event.type === 'disk-recovered' || event.type === 'file-replaced') &&
+      ['disk-recovered', 'state-writable', 'file-replaced'].includes(event.type) &&
       edge.now() - receivedAt < RESUME_FOR_MS &&
       events.some(({ at }) => at === event.at),
   );

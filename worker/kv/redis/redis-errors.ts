@@ -18,6 +18,8 @@ export function redisError<Other>(error: Other): Other | RedisError {
   switch (error.code) {
     case 'full':
       return new RedisError("OOM command not allowed when used memory > 'maxmemory'.");
+    case 'disk-full':
+      return new RedisError(`OOM ${error.message}`);
     case 'shard-unavailable':
     case 'outcome-unknown':
     case 'too-large':

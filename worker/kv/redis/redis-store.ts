@@ -27,7 +27,7 @@ import { kindOf } from './stored-value.ts';
 /** Fewer writes to several shards go one by one: a two-phase commit costs as much as several, and locks its keys. */
 const ACROSS_SHARDS_MIN = 16;
 /** Errors after which nothing was written, and some of the writes may still succeed one by one. */
-const NOTHING_WRITTEN = ['full', 'too-large', 'shard-unavailable', 'out-of-memory'];
+const NOTHING_WRITTEN = ['full', 'disk-full', 'too-large', 'shard-unavailable', 'out-of-memory'];
 
 export class RedisStore {
   readonly caller: Caller;

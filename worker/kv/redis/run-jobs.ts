@@ -160,7 +160,8 @@ function changedKey(before: Loaded, after: Loaded): string | null {
 
 /** Nothing was written, and the other jobs may succeed without the one that is to blame. */
 const mayBeCausedByOneJob = (error: unknown): boolean =>
-  error instanceof RedisError || (error instanceof Problem && ['full', 'too-large'].includes(error.code));
+  error instanceof RedisError ||
+  (error instanceof Problem && ['full', 'disk-full', 'too-large'].includes(error.code));
 
 const isCoveredBy =
   ({ readings, hasValues }: Loaded) =>

@@ -1,10 +1,12 @@
 // The key-value writes that HTTP, Redis and the bindings pass to `KvStore`. Converts them to commands of a shard's
 // replicated log, and the commands' results to outcomes or errors.
+
 import { BYTES, TEXT } from '../../../core/entry-rules.ts';
 import type { Kind } from '../../../core/redis/commands/keyspace.ts';
 import type { CommandResult, Condition, EntryWrite } from '../../../core/replication/state/commands.ts';
 import { fenceOf } from '../../../core/replication/state/fence.ts';
 import { kvEntryKey } from '../../../core/sharding/entry-key.ts';
+import { meansFullDisk } from '../../../core/sharding/group-call.ts';
 import { sha256Hex } from '../../../runtime/sha256.ts';
 import { invalid, Problem, type ProblemExtras } from '../../api/problem.ts';
 import type { ShardFailure } from '../../shards/shard-call.ts';
@@ -185,6 +187,11 @@ export function failureProblem(failure: ShardFailure): Problem {
   if (failure.type === 'outcome-unknown') {
     return new Problem('outcome-unknown', `The write may or may not have happened: ${failure.detail}`);
   }
+  if (meansFullDisk(failure.detail))
+    return new Problem(
+      'disk-full',
+      'The disk of the state directory is full: free space on it, or delete keys',
+    );
   const headers = { 'retry-after': '1' };
   return new Problem('shard-unavailable', `The operation was not applied: ${failure.detail}`, { headers });
 }

@@ -1,8 +1,10 @@
 // The disk space that a job needs, and a copy that runs short of it.
+
 import { describe, expect, it } from 'vitest';
 import { defaultShards, requestedShards } from '../../../../core/config/validate/shards-of-state.ts';
+import { diskSpaceOf } from '../../../../core/disk/reserve.ts';
 import { diskCostOf } from '../../../../core/resharding/job/capacity.ts';
-import { DISK_SPACE, diskShortage, diskSpaceOf } from '../../../../core/resharding/job/disk-space.ts';
+import { DISK_SPACE, diskShortage } from '../../../../core/resharding/job/disk-space.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { put } from '../../../support/solo.ts';
 import { World } from './world.ts';
@@ -26,9 +28,11 @@ it('counts every new replica of what a job replaces, and nothing that stays', ()
 });
 
 it('keeps a reserve that suits the size of the disk, and has no limit without a disk', () => {
-  const reserves = [100 * MIB, 2_000 * MIB, 500 * GIB].map((total) => diskSpaceOf(0, total).reservedBytes);
-  expect(reserves).toEqual([16 * MIB, 100 * MIB, 256 * MIB]);
-  const disk = diskSpaceOf(50 * MIB, 100 * MIB);
+  const reserves = [120 * MIB, 500 * MIB, 2_000 * MIB, 500 * GIB].map(
+    (total) => diskSpaceOf(0, total).reservedBytes,
+  );
+  expect(reserves).toEqual([40 * MIB, 48 * MIB, 100 * MIB, 256 * MIB]);
+  const disk = diskSpaceOf(74 * MIB, 120 * MIB);
   expect(diskShortage(33 * MIB, disk)).toBeNull();
   expect(diskShortage(35 * MIB, disk)).toContain('36.7 MB');
   expect(diskShortage(500 * GIB, undefined)).toBeNull();

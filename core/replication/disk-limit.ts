@@ -1,0 +1,75 @@
+// Keeps a self-hosted replica's database within the size that its disk allows (core/disk/reserve.ts). Near that size it
+// evicts responses and frees deleted data at once, and at that size the primary refuses what would add data. No result of
+// a logged command depends on this, so replicas may know different sizes.
+import { CACHE_SHARE } from '../disk/reserve.ts';
+import type { ClientRequest } from './state/client-requests.ts';
+import { type Command, writesOf } from './state/commands.ts';
+import { readRowHead } from './state/overlay.ts';
+import type { PrimaryState } from './state/primary-state.ts';
+import { commandBytes, rowBytes } from './state/sizes.ts';
+import type { Step } from './state/step.ts';
+
+/** An inline value is written to the log, and then to its row. */
+const COPIES = 2;
+/** Deleted data is freed in steps of this share of the database's limit. */
+const RECLAIM_SHARE = 1 / 64;
+
+const mayStore = (command: Command): boolean =>
+  command.type === 'fill' ||
+  command.type === 'take' ||
+  writesOf(command).some(({ type }) => type === 'put' || type === 'increment');
+
+/** An estimate of what the requests add to the database, if they replace nothing. */
+export function growthOf(clients: readonly { readonly request: ClientRequest }[]): number {
+  let bytes = 0;
+  for (const { request } of clients) {
+    if (request.type === 'stage') bytes += request.bytes.byteLength;
+    else if (request.type === 'command' && mayStore(request.command))
+      bytes += COPIES * commandBytes(request.command);
+  }
+  return bytes;
+}
+
+/** The size of the database once all that waits in memory is written. */
+export const projectedBytes = ({ state, store }: Pick<Step, 'state' | 'store'>): number =>
+  store.usedBytes() + state.overlay.bytes + COPIES * (state.primary?.queueBytes ?? 0);
+
+/** Records whether the requests of one call fit. Beyond the cache's share, responses of their size are evicted as well. */
+export function checkDisk(
+  step: Step,
+  primary: PrimaryState,
+  clients: readonly { readonly request: ClientRequest }[],
+): void {
+  const { limits, head } = step.state;
+  if (!limits.isDiskShort) {
+    primary.httpBytesOnDiskMax = Infinity;
+    primary.lacksDisk = false;
+    return;
+  }
+  const growth = growthOf(clients);
+  if (growth === 0) return;
+  const bytes = projectedBytes(step) + growth;
+  const mustEvict = bytes > CACHE_SHARE * limits.diskBytesMax;
+  primary.httpBytesOnDiskMax = mustEvict ? Math.max(0, head.httpBytes - growth / COPIES) : Infinity;
+  primary.lacksDisk = bytes > limits.diskBytesMax;
+  // Only a flush compacts the log and deletes rows.
+  step.flush ||= primary.lacksDisk;
+}
+
+/** False for a command that only deletes, or that makes values smaller, as removing a member of a collection does. */
+export function addsKeyData({ state, store }: Step, command: Command): boolean {
+  return writesOf(command).some((write) => {
+    if (write.type !== 'put') return write.type === 'increment';
+    const address = { key: write.key, variant: '' };
+    return rowBytes(address, write.value) >= (readRowHead(state.overlay, store, address)?.bytes ?? 0);
+  });
+}
+
+/** Call it in every step. True if space is short, and enough data was deleted that it is worth freeing now. */
+export function takeReclaimTurn({ state }: Step): boolean {
+  const { head, limits } = state;
+  const bytes = head.httpBytes + head.kvBytes;
+  const isDue = limits.isDiskShort && state.peakBytes - bytes > RECLAIM_SHARE * limits.diskBytesMax;
+  if (isDue || bytes > state.peakBytes) state.peakBytes = bytes;
+  return isDue;
+}

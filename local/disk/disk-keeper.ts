@@ -1,0 +1,142 @@
+// Grants the space of the state's disk to those who write there (core/disk/reserve.ts). When space runs out, it takes it
+// back from the cache: first slices, then whole cache shards, the largest first.
+import { join } from 'node:path';
+import { replicaBytesMax } from '../../core/disk/reserve.ts';
+import { sentenceOf } from '../support/start-error.ts';
+import { fileOfId } from '../workerd/object-files.ts';
+import type { ServedEdge } from '../workerd/serve-edge.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
+import { bytesOf, CacheFiles, type StoredGroup, sizeOf } from './cache-files.ts';
+import {
+  isDiskFull,
+  isSameDisk,
+  type MeasuredDisk,
+  measureDisk,
+  START_BYTES,
+  spareOn,
+  tryWriting,
+} from './measure-disk.ts';
+
+/** A shard whose files are all smaller is not worth emptying. */
+const EMPTIED_BYTES_MIN = 1024 * 1024;
+/** Room is made for this much more than was wanted, since other writes arrive meanwhile. */
+const SLACK_BYTES = 1024 * 1024;
+const GROUPS_TTL_MS = 60_000;
+
+export class DiskKeeper {
+  readonly #state: StateFolder;
+  readonly #notify: (line: string) => void;
+  #edge: { readonly cache: CacheFiles; readonly slices: ServedEdge['slices'] } | null = null;
+  #groups: Promise<readonly StoredGroup[]> = Promise.resolve([]);
+  #groupsExpireAt = 0;
+  readonly #seenFiles = new Set<string>();
+  #lastTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(state: StateFolder, notify: (line: string) => void) {
+    this.#state = state;
+    this.#notify = notify;
+  }
+
+  /** Until then, nothing counts as cache. */
+  connect({ callPrivately, slices }: Pick<ServedEdge, 'callPrivately' | 'slices'>): void {
+    this.#edge = { cache: new CacheFiles(this.#state, callPrivately), slices };
+  }
+
+  /** The cache gives way, so its space counts as free. */
+  async measureWithoutCache(): Promise<MeasuredDisk> {
+    const shards = (await this.#filledCaches()).reduce((sum, group) => sum + bytesOf(group), 0);
+    const slices = (await this.#slicesOnDisk())?.storedBytes() ?? 0;
+    const disk = await measureDisk(this.#state.path);
+    return { ...disk, freeBytes: disk.freeBytes + shards + slices };
+  }
+
+  /** The size to which a replica's database may grow. `wanted` is the size that its next write needs. */
+  async allowance(objectId: string, replicas: number, wanted: number): Promise<number> {
+    const file = join(this.#state.objectsFolder, fileOfId('ShardReplica', objectId));
+    if (!this.#seenFiles.has(file)) this.#groupsExpireAt = 0;
+    this.#seenFiles.add(file);
+    const groups = await this.#knownGroups();
+    const isCache = groups.some((group) => group.isCache && group.files.includes(file));
+    const ofKind = groups.filter((group) => group.isCache === isCache).flatMap(({ files }) => files);
+    const fileBytes = sizeOf(file);
+    const fits = !isCache && wanted > fileBytes && (await this.makeRoom(replicas * (wanted - fileBytes)));
+    const replica = {
+      isCache,
+      fileBytes,
+      walBytes: sizeOf(`${file}-wal`),
+      sharers: Math.max(replicas, ofKind.length),
+    };
+    return Math.max(replicaBytesMax(await spareOn(this.#state.path), replica), fits ? wanted : 0);
+  }
+
+  /** Whether these bytes can be written to the folder without touching the reserve of the state's disk. */
+  async admits(folder: string, bytes: number): Promise<boolean> {
+    return !(await isSameDisk(folder, this.#state.path)) || this.makeRoom(bytes);
+  }
+
+  /** Resolves with whether that much is free beyond the reserve. Never rejects. */
+  async makeRoom(bytes: number): Promise<boolean> {
+    const lacking = async () => bytes - (await spareOn(this.#state.path));
+    if ((await lacking()) + SLACK_BYTES <= 0) return true;
+    await this.#inTurn(async () => {
+      await (await this.#slicesOnDisk())?.free((await lacking()) + SLACK_BYTES);
+      for (const group of await this.#filledCaches()) {
+        if ((await lacking()) + SLACK_BYTES <= 0) break;
+        await this.#empty(group, isDiskFull(await tryWriting(this.#state.path, START_BYTES)));
+      }
+    });
+    return (await lacking()) <= 0;
+  }
+
+  /** Call it regularly, since telemetry and other programs do not ask. Never rejects. */
+  async keepReserve(): Promise<void> {
+    await this.makeRoom(0);
+    await this.#edge?.cache.finishResets().catch(() => {});
+  }
+
+  /** For a server that runs without its shards, and so cannot invalidate their responses. Never rejects. */
+  dropCache(): Promise<void> {
+    return this.#inTurn(async () => {
+      for (const group of await this.#knownGroups())
+        if (group.isCache && bytesOf(group) > 0) await this.#empty(group, true);
+    });
+  }
+
+  async #empty(group: StoredGroup, isFull: boolean): Promise<void> {
+    await this.#edge?.cache.empty(group, isFull);
+    this.#notify(`emptied cache shard ${group.shard} to free disk space`);
+  }
+
+  async #filledCaches(): Promise<StoredGroup[]> {
+    return (await this.#knownGroups())
+      .filter(({ isCache, files }) => isCache && files.some((file) => sizeOf(file) > EMPTIED_BYTES_MIN))
+      .sort((a, b) => bytesOf(b) - bytesOf(a));
+  }
+
+  /** Slices may have a volume of their own. */
+  async #slicesOnDisk() {
+    return (await isSameDisk(this.#state.slicesFolder, this.#state.path)) ? this.#edge?.slices : undefined;
+  }
+
+  /** An old list is safe, since a group never changes its kind or its files. */
+  #knownGroups(): Promise<readonly StoredGroup[]> {
+    if (this.#edge !== null && performance.now() >= this.#groupsExpireAt) {
+      const known = this.#groups;
+      this.#groupsExpireAt = performance.now() + GROUPS_TTL_MS;
+      this.#groups = this.#edge.cache.groups().catch(() => {
+        this.#groupsExpireAt = 0;
+        return known;
+      });
+    }
+    return this.#groups;
+  }
+
+  /** One at a time, or two would each free the same shortfall. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const turn = this.#lastTurn
+      .then(work)
+      .catch((error: unknown) => this.#notify(`cannot free disk space: ${sentenceOf(error)}`));
+    this.#lastTurn = turn;
+    return turn;
+  }
+}

@@ -1,0 +1,62 @@
+// Checks the state's disk every second. It has the cache give way, and reports what is left after that as events: a disk
+// that is down to its reserve, one that is full, and a state that may not be written.
+import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
+import type { EventPoster } from '../supervision/event-poster.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
+import type { DiskKeeper } from './disk-keeper.ts';
+import { isDiskFull, type MeasuredDisk, measureDisk, START_BYTES, tryWriting } from './measure-disk.ts';
+import { findUnwritable } from './unwritable.ts';
+
+const PROBE_BYTES = 64 * 1024;
+/** The spare space at which the warning begins and ends, in parts of the reserve. Idle databases release their logs. */
+const LOW = { from: 1 / 4, until: 3 / 4 };
+/** Permissions are checked file by file, so only in some rounds. */
+const PERMISSION_ROUNDS = 5;
+
+export interface MonitorOptions {
+  readonly state: StateFolder;
+  readonly keeper: DiskKeeper;
+  readonly events: Pick<EventPoster, 'post'>;
+  readonly notify: (line: string) => void;
+  readonly wait: () => Promise<void>;
+}
+
+/** Runs until the process exits. The first good check is posted too: it closes what an earlier run left open. */
+export async function monitorDisk({ state, keeper, events, notify, wait }: MonitorOptions): Promise<never> {
+  const { path } = state;
+  let [wasFull, wasLow, wasUnwritable]: (boolean | undefined)[] = [];
+  for (let round = 0; ; round++, await wait()) {
+    if (round % PERMISSION_ROUNDS === 0 || wasUnwritable) {
+      const found = await findUnwritable(state);
+      if (found && !wasUnwritable) {
+        notify(`cannot write ${found.path}: ${found.reason}`);
+        events.post('state-unwritable', 'state', found);
+      }
+      if (!found && wasUnwritable !== false) events.post('state-writable', 'state', { path });
+      wasUnwritable = found !== null;
+    }
+    const disk = await measureDisk(path).catch(() => null);
+    if (disk === null) continue;
+    const { freeBytes } = disk;
+    // A recovery takes far more than the probe, so that the state does not flap.
+    const isFull: boolean = isDiskFull(await tryWriting(path, wasFull ? START_BYTES : PROBE_BYTES));
+    if (isFull && !wasFull) {
+      notify(`no space left for the state directory ${path}; writes fail until some is freed`);
+      events.post('disk-full', 'state', { path, freeBytes });
+    }
+    if (!isFull && wasFull !== false) events.post('disk-recovered', 'state', { path });
+    wasFull = isFull;
+    if (!wasUnwritable) await keeper.keepReserve();
+    if (isFull) continue;
+    const limit: number = wasLow ? LOW.until : LOW.from;
+    const isLow: boolean =
+      isBelow(disk, limit) && isBelow(await keeper.measureWithoutCache().catch(() => disk), limit);
+    if (isLow !== wasLow) events.post(isLow ? 'disk-low' : 'disk-low-ended', 'state', { path, freeBytes });
+    wasLow = isLow;
+  }
+}
+
+function isBelow({ freeBytes, totalBytes }: MeasuredDisk, share: number): boolean {
+  const disk = diskSpaceOf(freeBytes, totalBytes);
+  return totalBytes > 0 && spareBytes(disk) < share * disk.reservedBytes;
+}

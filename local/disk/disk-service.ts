@@ -1,0 +1,26 @@
+// The service by which the Worker learns about the state's disk, which workerd cannot measure: the free space for a resize
+// (durable-objects/directory/host-disk.ts), and a replica's limit (durable-objects/shard-replica/disk-allowance.ts).
+import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
+import { sentenceOf } from '../support/start-error.ts';
+import type { DiskKeeper } from './disk-keeper.ts';
+import type { MeasuredDisk } from './measure-disk.ts';
+
+const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)$/;
+
+/** Without `keeper`, replicas have no limit. */
+export const serveDiskSpace = (
+  measure: () => Promise<MeasuredDisk>,
+  keeper?: Pick<DiskKeeper, 'allowance'>,
+): Promise<LoopbackService> =>
+  serveOnLoopback(async ({ url = '' }, response) => {
+    const [, id, replicas, wanted] = REPLICA.exec(url) ?? [];
+    try {
+      const body =
+        id === undefined
+          ? await measure()
+          : { bytesMax: await keeper?.allowance(id, Number(replicas), Number(wanted)) };
+      response.end(JSON.stringify(body));
+    } catch (error) {
+      response.writeHead(500).end(sentenceOf(error));
+    }
+  });

@@ -1,0 +1,56 @@
+// Measures a file system, and tries whether a folder can be written.
+import { randomBytes } from 'node:crypto';
+import { open, stat, statfs, unlink } from 'node:fs/promises';
+import { constants } from 'node:os';
+import { join } from 'node:path';
+import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
+
+export interface MeasuredDisk {
+  readonly freeBytes: number;
+  /** 0 if the file system reports no sizes. */
+  readonly totalBytes: number;
+}
+
+/** What the databases need to open. */
+export const START_BYTES = 1024 * 1024;
+
+export async function measureDisk(path: string): Promise<MeasuredDisk> {
+  const { bavail, blocks, bsize } = await statfs(path);
+  return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+}
+
+/** The free space beyond the reserve. Infinity if it is unknown. */
+export async function spareOn(path: string): Promise<number> {
+  const disk = await measureDisk(path).catch(() => null);
+  return spareBytes(disk?.totalBytes ? diskSpaceOf(disk.freeBytes, disk.totalBytes) : undefined);
+}
+
+export const isSameDisk = (one: string, other: string): Promise<boolean> =>
+  Promise.all([stat(one), stat(other)]).then(
+    ([a, b]) => a.dev === b.dev,
+    () => false,
+  );
+
+/** By number, since Node has no `code` for EDQUOT. */
+export function isDiskFull(error: unknown): boolean {
+  const errno = (error as NodeJS.ErrnoException | null)?.errno ?? 0;
+  return [constants.errno.ENOSPC, constants.errno.EDQUOT].includes(-errno);
+}
+
+/** Resolves with the error, or null. Free space alone says nothing of quotas, inodes and blocks reserved for root. */
+export async function tryWriting(folder: string, bytes: number): Promise<unknown> {
+  const path = join(folder, `disk-probe.${randomBytes(4).toString('hex')}`);
+  try {
+    const file = await open(path, 'wx', 0o600);
+    try {
+      await unlink(path);
+      // Random, so that a file system cannot compress it away.
+      await file.writeFile(randomBytes(bytes));
+    } finally {
+      await file.close();
+    }
+    return null;
+  } catch (error) {
+    return error;
+  }
+}

@@ -1,0 +1,49 @@
+// The start of a server whose disk is full. It proxies from a temporary copy of its configuration, gives up its cache, and
+// restarts on its state directory as soon as that can be written.
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDiskFull, isSameDisk, START_BYTES, tryWriting } from '../disk/measure-disk.ts';
+import { copyState, type StateCopy } from '../workerd/state-copy.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
+import type { FirstProcess } from './restart/first-process.ts';
+import type { Supervised } from './run-edge.ts';
+import { notify, type StartContext } from './start-context.ts';
+
+const CHECK_INTERVAL_MS = 1_000;
+const RETRY_MS = 30_000;
+
+/** Null if the state directory has the space for a start, if need be that of its slices. */
+export async function copyIfFull(state: StateFolder): Promise<StateCopy | null> {
+  const { path, slicesFolder } = state;
+  const isFull = async () => isDiskFull(await tryWriting(path, START_BYTES));
+  if (!(await isFull())) return null;
+  for (const name of (await isSameDisk(path, slicesFolder)) ? readdirSync(slicesFolder) : []) {
+    rmSync(join(slicesFolder, name), { recursive: true, force: true });
+    if (!(await isFull())) return null;
+  }
+  notify(
+    `no space left for the state directory ${path}; proxying without cache, keys and changes until some is freed`,
+  );
+  return copyState(state);
+}
+
+/** Never rejects. */
+export async function restartWhenFree(
+  { path }: StateFolder,
+  { services, events }: Supervised,
+  firstProcess: FirstProcess,
+  { lifecycle }: StartContext,
+): Promise<void> {
+  while (!lifecycle.isOver) {
+    events.post('disk-full', 'state', { path, freeBytes: 0 });
+    await services.diskKeeper.dropCache();
+    const hasSpace = (await tryWriting(path, 2 * START_BYTES)) === null;
+    // Only this process knows of the alert that it has sent.
+    if (hasSpace) events.post('disk-recovered', 'state', { path });
+    const problem = hasSpace ? await firstProcess.restart({}) : undefined;
+    if (problem === null) return;
+    if (problem) notify(`cannot return to the state directory: ${problem}`);
+    await pause(problem ? RETRY_MS : CHECK_INTERVAL_MS, undefined, { ref: false });
+  }
+}

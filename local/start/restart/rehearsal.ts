@@ -1,0 +1,45 @@
+// A successor's trial start on a copy of the stored configuration. It has no visitors and no network, and the predecessor
+// serves undisturbed, so a release that cannot become ready is refused before it gets a port.
+import { START_BYTES, tryWriting } from '../../disk/measure-disk.ts';
+import { StartError, sentenceOf } from '../../support/start-error.ts';
+import { type ServeOptions, serveEdge } from '../../workerd/serve-edge.ts';
+import { copyState } from '../../workerd/state-copy.ts';
+import { UnusableConfig } from '../../workerd/unusable-config.ts';
+
+/**
+ * Throws a StartError. `applyFile` is given if the file has changed. Resolves with true if the release becomes ready only
+ * after that.
+ */
+export async function rehearse(
+  { state, variables, bundle }: ServeOptions,
+  applyFile: ServeOptions['prepare'],
+): Promise<boolean> {
+  const unwritable = await tryWriting(state.path, START_BYTES);
+  if (unwritable)
+    throw new StartError(`Cannot write the state directory ${state.path}: ${sentenceOf(unwritable)}`);
+  const copy = await copyState(state);
+  const start = async (prepare: ServeOptions['prepare'] = null) => {
+    const trial = await serveEdge({
+      state: { ...copy.state, recordWorkerds() {} },
+      host: '127.0.0.1',
+      ports: [0],
+      variables: { ...variables, ...copy.variables },
+      bundle,
+      network: () => ({ worker: 'globalOutbound = "nothing"' }),
+      prepare,
+    });
+    await trial.workerd.kill9();
+  };
+  try {
+    await start();
+    return false;
+  } catch (error) {
+    if (!(error instanceof UnusableConfig)) throw error;
+    if (!applyFile)
+      throw new StartError(`${error.message}. Remove that from the running configuration first`);
+    await start(applyFile);
+    return true;
+  } finally {
+    copy.remove();
+  }
+}
