@@ -34,7 +34,7 @@ it('docs/reference/api.md has the current table: run `npm run docs`', () => {
 
 it('docs/reference/operations.md has the subject and the severities of every incident', () => {
   const incidents = EVENT_TYPES.filter((type) => definitionOf(type).incident);
-  expect(incidents).toHaveLength(14);
+  expect(incidents).toHaveLength(16);
   for (const type of incidents) {
     const { severity, incident } = definitionOf(type);
     const inStatus = `\`${incident?.subject ?? 'process-N'}\`, ${incident?.severity ?? severity}`;
@@ -55,6 +55,8 @@ it('the supervisor may report these types and no others', () => {
   expect(EVENT_TYPES.filter(isHostEventType).sort()).toEqual([
     'clock-set-back',
     'disk-full',
+    'disk-low',
+    'disk-low-ended',
     'disk-recovered',
     'file-damaged',
     'file-replaced',
@@ -64,6 +66,8 @@ it('the supervisor may report these types and no others', () => {
     'reload-succeeded',
     'state-present',
     'state-removed',
+    'state-unwritable',
+    'state-writable',
   ]);
 });
 
