@@ -171,6 +171,7 @@ describe('the package', LONG_TIMEOUT, () => {
       'zod',
       'structured-headers',
       'luaparse',
+      'hono',
       'commander',
       'ws',
       'jsonc-parser',

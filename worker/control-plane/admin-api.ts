@@ -1,10 +1,12 @@
-// Serves the admin API's operations: routing, authentication, validation, and errors as problem documents. Routes match
-// the raw path below the prefix.
+// Serves the admin API's operations as a Hono application: routing, authentication, validation, and errors as problem
+// documents. Routes match the raw path below the prefix; Hono's own decoding is switched off.
+import { Hono } from 'hono';
+import { TrieRouter } from 'hono/router/trie-router';
 import { type Role, roleFor } from '../api/auth.ts';
 import { rolesOfCaller } from '../api/browser-session.ts';
 import { noOperation } from '../api/no-operation.ts';
 import type { BodyDefinition, LazyOperation, Operation } from '../api/operation.ts';
-import { matchesTemplate, pathValues } from '../api/path-values.ts';
+import { pathValues } from '../api/path-values.ts';
 import { Problem, problemResponse, statusOf } from '../api/problem.ts';
 import { readQuery } from '../api/query.ts';
 import { readJson } from '../api/read-body.ts';
@@ -19,37 +21,28 @@ export interface ControlBindings {
 }
 
 export interface AdminApi {
-  fetch(request: Request, bindings: ControlBindings, context: ExecutionContext): Promise<Response>;
+  fetch(request: Request, bindings: ControlBindings, context: ExecutionContext): Response | Promise<Response>;
 }
 
+/** Requests for a single key are by far the most frequent, so they bypass the router. */
 export function createAdminApi(operations: readonly (Operation | LazyOperation)[]): AdminApi {
-  const routes = operations.map((operation) => ({
-    template: operation.path.split('/'),
-    method: operation.method,
-    operation,
-  }));
+  const api = createRouter(operations);
+  const direct = operations.filter(({ path }) => path === KV_PATH);
   return {
-    async fetch(request, bindings, context) {
-      const isHead = request.method === 'HEAD';
-      const method = isHead ? 'GET' : request.method;
-      const segments = bindings.rawPath.split('/');
-      const route = routes.find((one) => one.method === method && matchesTemplate(one.template, segments));
-      let response: Response;
-      try {
-        if (route === undefined) {
-          await rolesOfCaller(request, bindings.edge);
-          throw noOperation(operations, request.method, bindings);
-        }
-        if ('load' in route.operation) route.operation = await route.operation.load();
-        response = await perform(route.operation, request, bindings, context);
-      } catch (error) {
-        response = failure(error, bindings.requestId);
-      }
-      return isHead ? new Response(null, response) : response;
+    fetch(request, bindings, context) {
+      const operation = isKvPath(bindings.rawPath)
+        ? direct.find(({ method }) => method === request.method)
+        : undefined;
+      if (operation === undefined) return api.fetch(request, bindings, context);
+      const { requestId } = bindings;
+      return loadAndPerform(operation, request, bindings, context).catch((error) =>
+        failure(error, requestId),
+      );
     },
   };
 }
 
+const KV_PATH = '/v1/kv/{namespace}/{key}';
 const KV_PREFIX = '/v1/kv/';
 /**
  * A caller who sends one of these parameters relies on its effect, so a key-value endpoint that does not support it
@@ -67,6 +60,50 @@ const KV_NEVER_IGNORED = [
   'ttlSeconds',
   'watch',
 ];
+
+/** True for exactly two segments after the prefix. */
+function isKvPath(rawPath: string): boolean {
+  if (!rawPath.startsWith(KV_PREFIX)) return false;
+  const slash = rawPath.indexOf('/', KV_PREFIX.length);
+  return slash > KV_PREFIX.length && slash < rawPath.length - 1 && rawPath.indexOf('/', slash + 1) < 0;
+}
+
+function createRouter(
+  operations: readonly (Operation | LazyOperation)[],
+): Hono<{ Bindings: ControlBindings }> {
+  const api = new Hono<{ Bindings: ControlBindings }>({
+    // The default router compiles all routes first, and an isolate may get only a single call.
+    router: new TrieRouter(),
+    getPath: (_request, options) => options?.env?.rawPath ?? '',
+  });
+
+  for (const operation of operations) {
+    api.on(operation.method, honoPath(operation.path), (context) =>
+      loadAndPerform(operation, context.req.raw, context.env, context.executionCtx as ExecutionContext),
+    );
+  }
+  api.notFound(({ req, env }) =>
+    rolesOfCaller(req.raw, env.edge)
+      .then(() => problemResponse(noOperation(operations, req.method, env), env.requestId))
+      .catch((error) => failure(error, env.requestId)),
+  );
+  api.onError((error, context) => failure(error, context.env.requestId));
+  return api;
+}
+
+const loaded = new WeakMap<LazyOperation, Operation>();
+
+async function loadAndPerform(
+  given: Operation | LazyOperation,
+  request: Request,
+  bindings: ControlBindings,
+  context: ExecutionContext,
+): Promise<Response> {
+  if (!('load' in given)) return perform(given, request, bindings, context);
+  const operation = loaded.get(given) ?? (await given.load());
+  loaded.set(given, operation);
+  return perform(operation, request, bindings, context);
+}
 
 async function perform(
   operation: Operation,
@@ -160,4 +197,9 @@ function failure(error: unknown, requestId: string): Response {
     new Problem('internal', 'Internal error: search the log for this request id'),
     requestId,
   );
+}
+
+/** "/v1/pools/{pool}" becomes "/v1/pools/:pool". */
+function honoPath(path: string): string {
+  return path.replace(/\{(\w+)\}/g, ':$1');
 }
