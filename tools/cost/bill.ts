@@ -56,14 +56,14 @@ function r2LinesOf({ slicedGb = 0, slicedFillGb = 0 }: Traffic): Line[] {
 }
 
 /** Extrapolates the metered usage to a month, with a line for each class of objects. */
-export function billOfAccount(account: Account, rps: number): Bill {
+export function billOfAccount(account: Account, rps: number, cpuMs = DEFAULT_TRAFFIC.cpuMs): Bill {
   const seconds = account.ms / 1_000;
   const causes = account.waking.map(({ object }) => ({
     name: object,
     work: scale(workOf(account, object), 1 / seconds),
     awakeSeconds: awakeSecondsOf(account, object) / seconds,
   }));
-  return billOf(causes, rps, DEFAULT_TRAFFIC.cpuMs);
+  return billOf(causes, rps, cpuMs);
 }
 
 function billOf(causes: readonly Cause[], requests: number, cpuMs: number, r2: readonly Line[] = []): Bill {

@@ -10,6 +10,11 @@ export function projectConfig(): ConfigDocument {
   return JSON.parse(configText({ packageFolder: repository, oldNode: null, origins }));
 }
 
+/** The recipe for a worldwide site in docs/cloudflare.md. */
+export const WORLDWIDE_RECIPE = {
+  routeDefaults: { cache: { staleWhileRevalidateSeconds: 3_600, graceSeconds: 3_600 } },
+} satisfies ConfigDocument;
+
 export const projectSite = (rps: number, isolateRequests: number, pages = 200) => ({
   ...SITE,
   rps,

@@ -1,10 +1,13 @@
 // Plays one site in the simulated world, on a deployment of its own, and sums up what visitors and objects saw.
+
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { billOfAccount } from '../../cost/bill.ts';
 import { startMeter } from '../../cost/measure/testbed.ts';
 import { CACHE_MS, REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
 import type { ObjectCalls, RequestOutcome, WorldResult } from '../../cost/meter/world-protocol.ts';
 import { mean, quantile, sum } from '../support/statistics.ts';
+import { cpuTimesOf } from './cpu-time.ts';
+import { establishedRunOf } from './established-traffic.ts';
 import { runOf, type Site } from './traffic.ts';
 
 export interface Hits {
@@ -33,6 +36,10 @@ export interface WorldRunResult extends Pick<WorldResult, 'originRequests' | 'pr
   readonly slow: number;
   /** Of all requests, so that one more round trip shows even if few take it. */
   readonly meanMs: number;
+  /** The same with start-up and CPU time. */
+  readonly latencyMs: number;
+  /** The share of all requests that waited for at most one call of their data center's cache. */
+  readonly localShare: number;
   /** At all objects, alarms included. */
   readonly objectCalls: number;
   readonly rowsWritten: number;
@@ -57,7 +64,7 @@ interface ObservedRequest {
 }
 
 export async function play(site: Site, config: ConfigDocument, seed: number): Promise<WorldRunResult> {
-  const run = runOf(site, seed);
+  const run = site.established ? establishedRunOf(site, site.established, seed) : runOf(site, seed);
   const meter = await startMeter('tools/cost/meter/world-worker.ts', config);
   const { answers, objects, account, originRequests, probes } = await meter
     .post<WorldResult>('world', run)
@@ -68,6 +75,10 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     return [{ region: regionOf(run.centers[isolate] as number), target, outcome, waitMs }];
   });
   const { rps, seconds } = site;
+  const cpu = cpuTimesOf(run).slice(run.visits.length - seen.length);
+  const cpuMs =
+    sum(cpu.map(({ billedMs }) => billedMs)) / Math.max(1, sum(cpu.map(({ requests }) => requests)));
+  const meanMs = mean(seen.map(({ waitMs }) => waitMs));
   return {
     rps,
     isolates: new Set(run.visits.map(([, isolate]) => isolate)).size,
@@ -75,7 +86,9 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     requests: seen.length,
     failed: seen.filter(({ outcome }) => outcome === 'failed').length,
     slow: seen.filter(({ waitMs }) => waitMs >= SLOW_MS).length,
-    meanMs: mean(seen.map(({ waitMs }) => waitMs)),
+    meanMs,
+    latencyMs: meanMs + mean(cpu.map(({ delayMs }) => delayMs)),
+    localShare: seen.filter(({ waitMs }) => waitMs <= CACHE_MS).length / seen.length,
     originRequests,
     probes,
     objectCalls: sum(account.work.map(({ calls }) => calls)),
@@ -90,7 +103,7 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     objects: objects
       .map((object) => loadOf(object, seconds))
       .sort((a, b) => b.peak - a.peak || b.perSecond - a.perSecond),
-    bill: billOfAccount(account, rps),
+    bill: billOfAccount(run.rival ? { ...account, waking: [] } : account, rps, cpuMs),
   };
 }
 

@@ -3,7 +3,7 @@ import { row } from '../report/number-row.ts';
 import { sum } from '../support/statistics.ts';
 import { projectConfig, projectSite } from './new-project.ts';
 import type { WorldRunResult } from './play.ts';
-import { CALLS_MAX, type Scenario } from './scenario.ts';
+import type { Scenario } from './scenario.ts';
 
 /** The requests of an isolate that outlasts these runs. */
 const LASTING = 5_000;
@@ -47,26 +47,22 @@ export const PROJECT_SCENARIOS: readonly Scenario[] = [
   },
   {
     name: 'misses',
-    summary: 'the same project at 200 requests/s, with one cache shard and with four (not with --quick)',
-    async run({ quick, isolateRequests, compare }) {
+    summary: 'the same project at 200 and 1,000 requests/s: the load of its cache shard (not with --quick)',
+    async run({ quick, compare }) {
       if (quick) return [];
-      const variantOf = (pages: number, requests: number, count: number) => ({
-        variant: `${pages} pages, ${requests} per isolate, shards: ${count}`,
-        site: { ...projectSite(200, requests, pages), warmUpSeconds: 70, seconds: 30 },
-        config: { ...projectConfig(), shards: { cache: { replicas: 1 as const, count } } },
+      const variantOf = (rps: number, pages: number) => ({
+        variant: `${rps} requests/s, ${pages} pages`,
+        // The pages expire in waves, so the count spans a whole TTL.
+        site: { ...projectSite(rps, LASTING, pages), warmUpSeconds: 60, seconds: 60 },
+        config: projectConfig(),
       });
-      const runs = await compare([
-        variantOf(200, LASTING, 1),
-        variantOf(200, isolateRequests, 1),
-        variantOf(10_000, LASTING, 1),
-        variantOf(10_000, LASTING, 4),
-      ]);
-      return runs.flatMap(({ variant, rps, hits, requests, objects }) => {
-        const { binding, perSecond } = objects.reduce((a, b) => (b.perSecond > a.perSecond ? b : a));
+      const runs = await compare([variantOf(200, 200), variantOf(1_000, 200), variantOf(200, 10_000)]);
+      return runs.flatMap(({ variant, hits, requests, objects }) => {
+        const { binding, perSecond, peak } = objects.reduce((a, b) => (b.perSecond > a.perSecond ? b : a));
         return [
           row(`${variant}: hit ratio`, hits.count / requests, 'ratio'),
           row(`${variant}: calls at the busiest object, ${binding}`, perSecond, '/s'),
-          row(`${variant}: ceiling, extrapolated`, (rps * CALLS_MAX) / perSecond, '/s'),
+          row(`${variant}: calls in its busiest second`, peak, '/s'),
         ];
       });
     },

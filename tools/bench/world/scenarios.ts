@@ -1,4 +1,5 @@
 // The sites that the world lab simulates, and the goals of each.
+
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { computeBill } from '../../cost/bill.ts';
 import { MEASURED_CONFIG } from '../../cost/measure/events.ts';
@@ -10,10 +11,10 @@ import { BACKEND_SCENARIOS } from './backend-scenarios.ts';
 import { FREE_PLAN_SCENARIOS } from './free-plan-scenarios.ts';
 import { POPULAR_PAGES } from './play.ts';
 import { PROJECT_SCENARIOS } from './project-scenarios.ts';
+import { RIVAL_SCENARIOS } from './rival-scenarios.ts';
 import { CALLS_MAX, PAGE, pagesOf, type Scenario, SITE } from './scenario.ts';
 import type { Site } from './traffic.ts';
 
-const CEILING_GOAL = 100_000;
 /** A run takes minutes at this rate. */
 const CEILING_RPS = 50_000;
 
@@ -86,12 +87,8 @@ export const SCENARIOS: readonly Scenario[] = [
       const pages = [{ ...PAGE, maxAge: quick ? 11 : 14, takesMs: 1_000 }, ...pagesOf(19)];
       const rps = quick ? 500 : CEILING_RPS;
       const { objects } = await play({ ...SITE, rps, pages, preloaded: 20, seconds: quick ? 4 : 10 });
-      const ceiling = (rps * CALLS_MAX) / (objects[0]?.peak ?? 0);
-      const figure = 'traffic at which the first object passes 1,000 calls/s, extrapolated';
-      // At a low rate most calls are those of the data centers, which do not grow with it.
-      return [
-        quick ? row(`${figure}, at least`, ceiling, '/s') : row(figure, ceiling, '/s', '≥', CEILING_GOAL),
-      ];
+      const figure = `${rps} requests/s: calls in the busiest second of any object`;
+      return [row(figure, objects[0]?.peak ?? 0, '/s', '≤', CALLS_MAX / 2)];
     },
   },
   {
@@ -151,5 +148,6 @@ export const SCENARIOS: readonly Scenario[] = [
   },
   ...BACKEND_SCENARIOS,
   ...PROJECT_SCENARIOS,
+  ...RIVAL_SCENARIOS,
   ...FREE_PLAN_SCENARIOS,
 ];

@@ -10,6 +10,14 @@ export interface Page {
   readonly takesMs: number;
 }
 
+export interface Established extends Pick<WorldRun, 'rival' | 'isPlaced'> {
+  readonly historySeconds: number;
+  /** How long after its TTL a copy is still of use. */
+  readonly staleSeconds: number;
+  /** A visit is a page view: the page, and then 15 assets with a TTL of a day. */
+  readonly hasAssets: boolean;
+}
+
 export interface Site extends Pick<WorldRun, 'backendFaults'> {
   readonly objectFault?: ObjectFault;
   readonly rps: number;
@@ -22,6 +30,8 @@ export interface Site extends Pick<WorldRun, 'backendFaults'> {
   readonly isolateRequests?: number;
   /** A new release is deployed after the warm-up, which ends all isolates. */
   readonly hasRelease?: boolean;
+  /** If set, the site has had this traffic for a long time (established-traffic.ts). */
+  readonly established?: Established;
   /** The share of requests that post a form, to a URL that is no page. */
   readonly postShare: number;
   /** At least 10, since isolates start until then. */
@@ -34,6 +44,9 @@ const FIRST_START_MS = 3_000;
 /** Isolates start at random times, or they would all revalidate their cached copies and report at once. */
 const STARTS_WITHIN_MS = 5_000;
 const CLIENTS_OF_CENTER = 1_000;
+
+export const urlOf = ({ maxAge, bytes, takesMs }: Page, i: number): string =>
+  `https://shop.test/cached/${i}?maxAge=${maxAge}&bytes=${bytes}&takesMs=${takesMs}`;
 
 export function runOf(site: Site, seed: number): WorldRun {
   const { rps, pages, preloaded, postShare, warmUpSeconds, seconds } = site;
@@ -67,10 +80,7 @@ export function runOf(site: Site, seed: number): WorldRun {
     }
   }
   const targets: WorldRun['targets'] = [
-    ...pages.map(({ maxAge, bytes, takesMs }, i) => ({
-      method: 'GET' as const,
-      url: `https://shop.test/cached/${i}?maxAge=${maxAge}&bytes=${bytes}&takesMs=${takesMs}`,
-    })),
+    ...pages.map((page, i) => ({ method: 'GET' as const, url: urlOf(page, i) })),
     { method: 'POST', url: 'https://shop.test/cached/form' },
   ];
   requests.sort(([a], [b]) => a - b);
@@ -87,7 +97,7 @@ export function runOf(site: Site, seed: number): WorldRun {
   };
 }
 
-function chooser(shares: readonly number[], random: Random): () => number {
+export function chooser(shares: readonly number[], random: Random): () => number {
   return () => {
     let left = random.next();
     for (const [i, share] of shares.entries()) {

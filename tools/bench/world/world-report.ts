@@ -12,7 +12,7 @@ const OBJECTS_SHOWN = 8;
 
 export function worldTable({ environment, runs, numbers }: WorldReport): string {
   return [
-    `World, simulated: ${DATA_CENTERS} data centers, assumed round trips, no CPU time and no queues. Origin and home are in ${HOME}.`,
+    `World, simulated: ${DATA_CENTERS} data centers, assumed round trips, no queues. Waits omit start-up and CPU time; latencies and bills include them. Origin and home are in ${HOME}.`,
     // No figure depends on the machine's load.
     environmentText({ ...environment, loadBefore: 0 }),
     ...[...new Set(runs.map(({ scenario }) => scenario))].flatMap((name) =>

@@ -11,6 +11,17 @@ export interface WorldTarget {
   readonly headers?: Readonly<Record<string, string>>;
   /** Without it, a POST sends a short form. */
   readonly body?: string;
+  /** The result has the response's body as `text`. */
+  readonly keepsText?: boolean;
+  /** URLs that the browser loads in parallel after the response. The visit ends with the last of them. */
+  readonly assets?: readonly string[];
+}
+
+/** What serves the requests in Roundel's place (rivals.ts). */
+export interface Rival {
+  readonly type: 'proxy' | 'worker' | 'tiered';
+  /** How long it serves a stale response while it refreshes it. */
+  readonly staleSeconds: number;
 }
 
 /** What goes wrong with calls to objects. The run's seed decides which calls are hit. */
@@ -63,6 +74,9 @@ export interface WorldRun {
   readonly objectFaults?: readonly ObjectFault[];
   /** A new release takes over at `fromMs`. It cannot read what the old one sealed in the data centers' caches. */
   readonly hasRelease?: boolean;
+  readonly rival?: Rival | undefined;
+  /** As with Cloudflare's placement, every request travels to one isolate in the home region. */
+  readonly isPlaced?: boolean | undefined;
 }
 
 /** `failed`: an error, or no response. `passed`: any other response that is no hit. */
@@ -82,7 +96,11 @@ export interface WorldResult {
   /** One for each request, warm-up included. The wait ends with the last byte. */
   readonly answers: readonly (readonly [outcome: RequestOutcome, waitMs: number])[];
   /** One for each request; null without a complete response. `versions` are those in the body of a versioned page. */
-  readonly contents: readonly ({ readonly status: number; readonly versions: readonly number[] } | null)[];
+  readonly contents: readonly ({
+    readonly status: number;
+    readonly versions: readonly number[];
+    readonly text?: string;
+  } | null)[];
   /** These are without the warm-up. */
   readonly objects: readonly ObjectCalls[];
   readonly account: Account;

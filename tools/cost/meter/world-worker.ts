@@ -1,17 +1,25 @@
 // The metered Worker as many isolates in many data centers, for `npm run bench -- world`. It is never deployed.
 // `POST /__meter/world` plays one `WorldRun`. Each isolate is an edge of its own; all of them share the state of
 // modules.
+
 import { separateEdge } from '../../../worker/isolate/compose.ts';
 import type { Edge } from '../../../worker/isolate/edge.ts';
 import { serve } from '../../../worker/serve.ts';
 import type { Env } from '../../../worker/types/env.ts';
 import { takeAccount } from './account.ts';
 import { enableBackendFaults, fetchFromOrigin, takeOriginRequests } from './backends.ts';
-import { GRAIN_MS, REGION_LOCATIONS, regionOf } from './geography.ts';
+import { GRAIN_MS, HOME, REGION_LOCATIONS, regionOf } from './geography.ts';
 import { meteredEnv, setTransport } from './metered-env.ts';
 import { objectsDue } from './metered-object.ts';
 import metered from './metered-worker.ts';
-import { deliverCall, enableFaults, enableLatency, enableObjectFaults, takeObjectCalls } from './network.ts';
+import {
+  deliverCall,
+  enableFaults,
+  enableLatency,
+  enableObjectFaults,
+  takeObjectCalls,
+  travel,
+} from './network.ts';
 import {
   dropSealedEntries,
   enableCacheLatency,
@@ -19,8 +27,9 @@ import {
   installFakeCaches,
   installSeededRandom,
 } from './platform.ts';
+import { createRival } from './rivals.ts';
 import { isVersioned } from './versioned-page.ts';
-import { advanceTo, now, recordActivity, START_MS, settle, useTimeSteps } from './virtual-time.ts';
+import { advanceTo, now, pause, recordActivity, START_MS, settle, useTimeSteps } from './virtual-time.ts';
 import type { RequestOutcome, WorldRequest, WorldResult, WorldRun, WorldTarget } from './world-protocol.ts';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from './metered-worker.ts';
@@ -32,6 +41,8 @@ globalThis.fetch = fetchFromOrigin as typeof fetch;
 
 /** A request that has no response this long after the end has failed. It outlasts a backend's timeout and a retry. */
 const TIMEOUT_MS = 60_000;
+/** A browser needs this long to find a page's assets. It does not count as a wait. */
+const PARSE_MS = 50;
 
 export default {
   async fetch(request, env, context) {
@@ -55,14 +66,15 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
   if (run.faults) enableFaults(run.faults, seed);
   enableObjectFaults(run.objectFaults ?? []);
   enableBackendFaults(run.backendFaults ?? []);
-  const due = objectsDue(env, { hasLatency: true });
+  const rival = run.rival && createRival(run.rival);
+  const due = rival ? [] : objectsDue(env, { hasLatency: true });
   const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = env;
   const edges = new Map<number, Edge>();
   const lastVisits = new Map(visits.map(([, isolate], number) => [isolate, number]));
   /** An isolate begins with its first request, and ends with the background work of its last. */
   const edgeFor = (isolate: number, number: number): Edge => {
     const edge = edges.get(isolate) ?? separateEdge(meteredEnv({ ...worldwide }));
-    if (lastVisits.get(isolate) === number) edges.delete(isolate);
+    if (lastVisits.get(isolate) === number && !run.isPlaced) edges.delete(isolate);
     else edges.set(isolate, edge);
     return edge;
   };
@@ -72,13 +84,35 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
 
   const send = async ([atMs, isolate, target, client]: WorldRequest, number: number): Promise<void> => {
     const center = centers[isolate] as number;
-    const request = requestOf(targets[target] as WorldTarget, center, client);
+    const page = targets[target] as WorldTarget;
+    let edge: Edge | undefined;
+    const serveIn = (place: number, wanted: WorldTarget) =>
+      inCenter(place, () => {
+        const request = requestOf(wanted, place, client);
+        if (rival) return rival(request);
+        edge ??= edgeFor(run.isPlaced ? 0 : isolate, number);
+        return serve(request, edge, context);
+      });
+    const load = async (wanted: WorldTarget) => {
+      const response = await (run.isPlaced
+        ? inCenter(center, () => travel(HOME, () => serveIn(0, wanted)))
+        : serveIn(center, wanted));
+      return { response, body: new Uint8Array(await response.arrayBuffer()) };
+    };
     try {
-      const response = await inCenter(center, () => serve(request, edgeFor(isolate, number), context));
-      const body = new Uint8Array(await response.arrayBuffer());
-      const versions = response.ok && isVersioned(request.url) ? [...new Set(body)] : [];
-      contents[number] = { status: response.status, versions };
-      results[number] = [outcomeOf(response), now() - START_MS - atMs];
+      const { response, body } = await load(page);
+      const versions = response.ok && isVersioned(page.url) ? [...new Set(body)] : [];
+      contents[number] = {
+        status: response.status,
+        versions,
+        ...(page.keepsText && { text: new TextDecoder().decode(body) }),
+      };
+      if (page.assets) {
+        await pause(PARSE_MS);
+        const assets = await Promise.all(page.assets.map((url) => load({ method: 'GET', url })));
+        if (assets.some((asset) => !asset.response.ok)) return;
+      }
+      results[number] = [outcomeOf(response), now() - START_MS - atMs - (page.assets ? PARSE_MS : 0)];
     } finally {
       ended++;
       recordActivity();
