@@ -133,6 +133,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.retention(request);
   }
 
+  isGraceInUse(): Promise<boolean> {
+    return this.#configuration.isGraceInUse();
+  }
+
   async recordFlush(namespaces: readonly string[]): Promise<void> {
     await this.retention({ type: 'flush', namespaces, at: Date.now() });
   }

@@ -12,7 +12,11 @@ const warnings = z
 export const purgedSchema = z
   .object({
     purgeId: z.string(),
-    guarantee: z.enum(['committed', 'strict']),
+    guarantee: z
+      .enum(['committed', 'strict'])
+      .describe(
+        'The guarantee that holds: `committed` also after a strict purge, if a route has `graceSeconds`.',
+      ),
     shards: z.object({ acked: z.int(), total: z.int() }),
     matched: z
       .int()

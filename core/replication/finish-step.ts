@@ -4,6 +4,7 @@
 
 import { compactAndSweep } from './apply/compaction.ts';
 import { armAlarm, dropAlarm } from './primary/alarm.ts';
+import { changesToStore } from './state/copies.ts';
 import type { Effect } from './state/effects.ts';
 import { isRetired } from './state/gate.ts';
 import { persistTimeOffset } from './state/group-time.ts';
@@ -54,7 +55,11 @@ export function finishStep(step: Step): Effect[] {
   const isDue = overlay.isOverdue || isOverlayFlushDue(state);
   const writesAnyway = writes.length > 0 || step.votes || step.sweep !== null;
   if (overlay.ops > 0 && (step.flush || isFull || (isDue && writesAnyway))) {
-    writes.push(...takeWrites(overlay), { type: 'applied', ...state.head }, ...compactAndSweep(step));
+    writes.push(
+      ...takeWrites(overlay),
+      { type: 'applied', ...state.head, ...changesToStore(state) },
+      ...compactAndSweep(step),
+    );
   }
   if (step.sweep !== null) writes.push(step.sweep);
   if (state.maintenance !== state.storedMaintenance && (writes.length > 0 || step.flush || step.votes)) {

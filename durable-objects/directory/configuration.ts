@@ -1,8 +1,10 @@
 // Reads and changes the configuration in the Directory, the singleton that stores its versions.
 // core/directory/plan-config-change.ts decides on each change; this class stores the result, starts a shard resize if
 // the change needs one, and waits until a witness (an object with a backup of the Directory's state) has it.
+
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigFileStatus } from '../../core/api/status.ts';
+import { longestGraceMs } from '../../core/cache/memory/grace.ts';
 import { meaningDigest } from '../../core/config/content-digest.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
@@ -162,6 +164,12 @@ export class Configuration {
     return { type: 'changed', ...accepted };
   }
 
+  async isGraceInUse(): Promise<boolean> {
+    const { witnesses, config, propagation } = this.#state;
+    await witnesses.ready();
+    return longestGraceMs(config.orEmpty()) > 0 || propagation.hasFormerGrace(Date.now());
+  }
+
   /** A call that changes nothing gets the full bound too, since it may repeat a change that was made just now. */
   #currentAfter(before: Config): { readonly version: VersionSummary; readonly appliesInMs: number } {
     const { versions, propagation } = this.#state;
@@ -191,6 +199,7 @@ export class Configuration {
     const { version } = versions.append(document, by, Date.now());
     bounds.update(after.staleness.boundMs, version, Date.now());
     propagation.update(before.staleness.configMs, after.staleness.configMs, Date.now());
+    propagation.retireGrace(longestGraceMs(before), Date.now());
     this.#state.keepStateOf(after, Date.now());
     outbox.add(before, after, version);
     config.save(version, after);

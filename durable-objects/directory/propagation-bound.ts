@@ -8,6 +8,7 @@ interface Store {
 }
 
 const NAME = 'formerConfigUntil';
+const GRACE_NAME = 'formerGraceUntil';
 
 export class PropagationBound {
   readonly #meta: Store;
@@ -19,6 +20,18 @@ export class PropagationBound {
   /** Call it for each new version, with the `configMs` before and after. */
   update(beforeMs: number, afterMs: number, nowMs: number): void {
     if (afterMs < beforeMs) this.#meta.write(NAME, nowMs + this.appliesInMs(beforeMs, nowMs));
+  }
+
+  /** Call it for each new version, with the longest grace of the one before. */
+  retireGrace(graceMs: number, nowMs: number): void {
+    // The factor allows for an isolate whose clock runs slow.
+    const until = nowMs + 1.03 * (CONFIG_MS_MAX + graceMs);
+    if (graceMs > 0 && !this.hasFormerGrace(until)) this.#meta.write(GRACE_NAME, until);
+  }
+
+  /** True if an idle isolate may still grant the grace of an earlier version. */
+  hasFormerGrace(nowMs: number): boolean {
+    return nowMs < ((this.#meta.read(GRACE_NAME) as number | undefined) ?? 0);
   }
 
   /** The time until every snapshot sent so far has expired. `configMs` is that of the last version that was sent. */

@@ -251,6 +251,8 @@ export interface DirectoryRpc {
   changeHolds(request: RetentionRequest): Promise<RetentionView>;
   /** Holds the last backup if it has permanent keys of these namespaces. Releases up to 0.4.0 lack this call. */
   recordFlush(namespaces: readonly string[]): Promise<void>;
+  /** True if any isolate may serve copies by a route's `graceSeconds`. Releases up to 0.5.0 lack this call. */
+  isGraceInUse(): Promise<boolean>;
   /** Revokes a browser session. `until` is when it would have expired, in epoch ms. */
   endSession(id: string, until: number): Promise<void>;
   isSessionEnded(id: string): Promise<boolean>;

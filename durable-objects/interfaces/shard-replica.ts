@@ -292,14 +292,10 @@ export interface LookupResult extends Aged {
 
 /** How long the result may be kept beyond its bound (core/replication/state/copies). */
 export interface RetentionTerms extends CacheValidity {
-  /** How long it stays fresh; null = it is not fresh, or that is unknown. */
+  /** How long it stays fresh, negative if it is stale; null after a soft purge, or if that is unknown. */
   readonly freshMs: number | null;
-  /**
-   * The invalidation hashes (`marksOfCopy`) and expiry (`copyEndsAt`) of a fresh result, for a caller with `seenT`.
-   * Older releases send neither.
-   */
+  /** Its invalidation hashes (`marksOfCopy`), for a caller with `seenT`. Absent without `freshMs`, and in older releases. */
   readonly marks?: readonly number[];
-  readonly endsT?: number;
 }
 
 export type LookupReply = ReplyEnvelope & (LookupResult | ReplicaRefusal);

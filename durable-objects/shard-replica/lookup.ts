@@ -278,7 +278,7 @@ function retentionTermsOf(
   return {
     ...terms,
     freshMs: endsT - latestT,
-    ...(seenT !== undefined && { marks: marksOfCopy(row), endsT }),
+    ...(seenT !== undefined && { marks: marksOfCopy(row) }),
   };
 }
 

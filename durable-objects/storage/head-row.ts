@@ -38,6 +38,8 @@ export type HeadRow = {
   notedT: number;
   /** JSON; null before any readmission. */
   incarnations: string | null;
+  /** JSON; null if no list of changes is kept. */
+  changes: string | null;
 };
 
 /** The parts of the head that are not in its row. */
@@ -74,5 +76,6 @@ export function headFromRow(row: HeadRow, log: LogEnds, facts: HeadFacts): Durab
     changedT: row.notedT === appliedT ? row.changedT : appliedT,
     clockT: row.notedT === appliedT ? row.clockT : appliedT,
     incarnations: row.incarnations === null ? [] : JSON.parse(row.incarnations),
+    ...(row.changes && { changes: JSON.parse(row.changes) }),
   };
 }

@@ -31,7 +31,8 @@ CREATE TABLE IF NOT EXISTS head (
   entries INTEGER NOT NULL DEFAULT 0,
   stateHash INTEGER NOT NULL DEFAULT 0, incarnations TEXT,
   boundMs INTEGER NOT NULL DEFAULT 0, boundSince INTEGER NOT NULL DEFAULT 0, boundMaxMs INTEGER NOT NULL DEFAULT 0,
-  changedT INTEGER NOT NULL DEFAULT 0, clockT INTEGER NOT NULL DEFAULT 0, notedT INTEGER NOT NULL DEFAULT 0
+  changedT INTEGER NOT NULL DEFAULT 0, clockT INTEGER NOT NULL DEFAULT 0, notedT INTEGER NOT NULL DEFAULT 0,
+  changes TEXT
 );
 CREATE TABLE IF NOT EXISTS log (
   op INTEGER PRIMARY KEY, view INTEGER NOT NULL, t INTEGER NOT NULL, bytes INTEGER NOT NULL,
@@ -64,8 +65,11 @@ CREATE INDEX IF NOT EXISTS chunksByAge ON chunks (stagedAt);
 export function createTables(sql: SqlStorage): void {
   sql.exec(TABLES);
   createRowTables(sql);
+  // This column is the newest, so a head that has it has them all.
+  if (hasColumn(sql, 'head', 'changes')) return;
   for (const column of ['changedT', 'clockT', 'notedT']) {
     if (hasColumn(sql, 'head', column)) continue;
     sql.exec(`ALTER TABLE head ADD COLUMN ${column} INTEGER NOT NULL DEFAULT 0`);
   }
+  sql.exec('ALTER TABLE head ADD COLUMN changes TEXT');
 }

@@ -18,6 +18,7 @@ import type {
   ReplicaStore,
   Row,
   RowHead,
+  StoredChanges,
   Tombstone,
   WalkedRow,
   Write,
@@ -375,7 +376,7 @@ export class SqliteStore implements ReplicaStore {
     );
   }
 
-  #writeApplied(head: AppliedHead): void {
+  #writeApplied(head: AppliedHead & StoredChanges): void {
     this.#httpBytes = head.httpBytes;
     if (head.timedFrom !== Number(readFact(this.#sql, 'timedFrom') ?? 0))
       writeFact(this.#sql, 'timedFrom', head.timedFrom);
@@ -386,7 +387,7 @@ export class SqliteStore implements ReplicaStore {
       `UPDATE head SET "commit" = ?, applied = ?, appliedT = ?, fillFloorView = ?, fillFloorOp = ?,
          fillMarkView = ?, fillMarkOp = ?, fillMarkT = ?, httpBytes = ?, kvBytes = ?, kvKeptBytes = ?, entries = ?,
          stateHash = ?, boundMs = ?, boundSince = ?, boundMaxMs = ?, changedT = ?, clockT = ?, notedT = ?,
-         incarnations = ?`,
+         incarnations = ?, changes = ?`,
       head.commit,
       head.applied,
       head.appliedT,
@@ -407,6 +408,7 @@ export class SqliteStore implements ReplicaStore {
       head.clockT,
       head.appliedT,
       head.incarnations.length === 0 ? null : JSON.stringify(head.incarnations),
+      head.changes ? JSON.stringify(head.changes) : null,
     );
   }
 

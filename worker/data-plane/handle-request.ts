@@ -5,7 +5,7 @@ import type { Target } from '../../core/http/url/target.ts';
 import { BODY_USED, isBodyUsed } from '../../runtime/handed-request.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge, EdgeSnapshot } from '../isolate/edge.ts';
-import { startSpeculativeLookup } from './cache/lookup/speculative-lookup.ts';
+import { speculateUntil } from './cache/lookup/speculative-lookup.ts';
 import { explainToken, recordByToken } from './decisions/start-explanation.ts';
 import { recordRequest } from './diagnostics/record-request.ts';
 import { acceptTarget } from './request/accept-target.ts';
@@ -108,8 +108,8 @@ function accept(
     state.record = record;
     const target = acceptTarget(url, received, edge.targetOf);
     if (target.type !== 'target') return target.error;
-    const current = edge.snapshots.forRouting(request, executionCtx, startedAt);
-    if (current instanceof Promise) startSpeculativeLookup(incoming, target);
+    const checked = edge.snapshots.forRouting(request, executionCtx, startedAt);
+    const current = checked instanceof Promise ? speculateUntil(checked, incoming, target) : checked;
     return thenSync(current, (snapshot) => (snapshot === null ? noConfig(edge) : next(target, snapshot)));
   });
 }

@@ -6,7 +6,9 @@ import { discard } from '../../runtime/discard.ts';
 import { thenSync } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { type CacheHit, type CacheResult, cacheDecisionOf } from './cache/cache-result.ts';
+import { graceHits } from './cache/copies/copy-rule.ts';
 import { refreshInBackground } from './cache/fill/refresh.ts';
+import { checkCopy } from './cache/lookup/check-copy.ts';
 import { lookUpInCache } from './cache/lookup/tiered-lookup.ts';
 import { respondFromCache } from './cache/response/build-response.ts';
 import { freeCopiedBody } from './cache/response/stored-body.ts';
@@ -25,7 +27,7 @@ export function serveFromCache(
 ): HandlerResult | Promise<HandlerResult> {
   const { edge, method, state } = ctx;
   // Even a hit may be the page of a fallback pool.
-  retestFallenPools(ctx);
+  if (!graceHits.get(state)) retestFallenPools(ctx);
   const lookup = lookUpInCache(ctx);
   return thenSync(lookup, function serve(cached: CacheResult): HandlerResult | Promise<HandlerResult> {
     state.record?.recordCacheDecision(cacheLocationOf(ctx), {
@@ -38,7 +40,8 @@ export function serveFromCache(
     if (cached.type !== 'hit' && cached.waitOn)
       return firstOf(ctx, onMiss(ctx, cached, slicing), cached.waitOn(), serve);
     if (cached.type !== 'hit') return onMiss(ctx, cached, slicing);
-    refreshInBackground(ctx, cached);
+    if (cached.check) checkCopy(ctx, cached);
+    else refreshInBackground(ctx, cached);
     const { stored, ttlSeconds, collapsed = false } = cached;
     if (slicing !== null && isSliced(stored))
       return slicing.respond(stored, { type: 'hit', ttlSeconds, collapsed }, null);

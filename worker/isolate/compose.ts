@@ -4,6 +4,7 @@
 import { waitUntil } from 'cloudflare:workers';
 import { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import { BodyLoans } from '../../core/cache/memory/body-loans.ts';
+import { Grace } from '../../core/cache/memory/grace.ts';
 import { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import { SliceState } from '../../core/cache/slices/slice-state.ts';
@@ -223,6 +224,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     waits,
     invalidations: new PendingInvalidations(),
     copyFreshness: new CopyFreshness(),
+    grace: new Grace(),
     refreshAhead: new RefreshAheadSchedule(),
     budget,
     loans,

@@ -167,6 +167,11 @@ export class SnapshotSource {
     return this.#snapshot ?? (shared?.peek() ?? (await shared?.read(request)))?.snapshot ?? null;
   }
 
+  /** Until when requests are routed without a check; −Infinity if a newer snapshot is known to exist. */
+  get trustedUntil(): number {
+    return this.#newerExists ? Number.NEGATIVE_INFINITY : this.#checkedAt + this.#limits.trustedMs;
+  }
+
   get isDirectoryBusy(): boolean {
     return this.#sharingSwitch.isOn;
   }

@@ -2,6 +2,7 @@
 
 import type { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import type { BodyLoans } from '../../core/cache/memory/body-loans.ts';
+import type { Grace } from '../../core/cache/memory/grace.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
 import type { SliceState } from '../../core/cache/slices/slice-state.ts';
@@ -73,6 +74,7 @@ export interface Edge {
    * Decides how long cached copies of responses stay usable, in this isolate's memory and in the data center's cache.
    */
   readonly copyFreshness: CopyFreshness;
+  readonly grace: Grace;
   readonly refreshAhead: RefreshAheadSchedule;
   readonly budget: MemoryBudget;
   readonly loans: BodyLoans;

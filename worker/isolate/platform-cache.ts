@@ -1,5 +1,5 @@
 // The cache tier between the isolates' memory and the shards: Cloudflare's per-data-center cache (the Cache API), where
-// isolates share copies of responses that they have read from shards. A copy records its shard's log position at the
+// isolates share copies of responses that they have read or filled. A copy records its shard's log position at the
 // time of the read. An isolate uses it only while it knows from that shard's replies that the copy is recent enough
 // (core/replication/client/copy-freshness.ts); neither other clocks nor the cache's own TTLs decide. The largest bodies
 // are stored separately, in chunks under their hashes. Isolates also leave notices here, short-lived texts by which
@@ -8,7 +8,7 @@
 import type { ChunkedBody } from '../../core/cache/memory/chunked-body.ts';
 import { decodeStored, encodeStored, type StoredResponse } from '../../core/cache/stored-response.ts';
 import type { Reservation } from '../../core/memory-budget.ts';
-import type { SharedSource } from '../../core/replication/client/copy-freshness.ts';
+import type { CopySource } from '../../core/replication/client/copy-freshness.ts';
 import { CHUNK_BYTES } from '../../core/replication/state/sizes.ts';
 import { urlOf } from '../../core/sharding/entry-key.ts';
 import { discard } from '../../runtime/discard.ts';
@@ -17,7 +17,9 @@ import { sha256Hex } from '../../runtime/sha256.ts';
 import { SingleFlight } from '../../runtime/single-flight.ts';
 import { within } from '../../runtime/waiting.ts';
 
-export interface PlatformCopy extends SharedSource {
+export interface PlatformCopy extends CopySource {
+  /** A copy may outlast its deployment, and the next one on the same host knows nothing of its purges. */
+  readonly deployment?: string | undefined;
   readonly stored: StoredResponse;
   /** The whole body, or the names of its chunks. */
   readonly body: Uint8Array | ChunkedBody;
@@ -31,10 +33,10 @@ export interface RuntimeCache {
 
 /** Beyond this time, querying the shard would be quicker. */
 const LOOKUP_TIMEOUT_MS = 50;
-/** Purges do not remove copies there, they only make them unusable. So copies are kept briefly. */
-const KEEP_SECONDS = 60;
-/** A chunk is never wrong, but it should not stay for long after its response was purged. */
-const KEEP_CHUNK_SECONDS = 3_600;
+/** A chunk is never wrong, and a revalidated response has the same ones. */
+const CHUNK_SECONDS_MIN = 3_600;
+/** The unit of the pauses between tries of a cache that has never worked. */
+const RETRY_MS = 1_000;
 /** A copy with a larger body states its length in this header, and counts in the memory budget while it is moved. */
 const UNCOUNTED_BYTES_MAX = 256 * 1024;
 const BYTES_HEADER = 'roundel-copy-bytes';
@@ -43,7 +45,7 @@ const READ_LARGE_MS = 1_000;
 /** A request that takes longer than this to store a copy is presumed cancelled. */
 const LOST_MS = 1_000;
 
-interface Head extends Omit<SharedSource, 'appliedT' | 'boundMs'> {
+interface Head extends Omit<PlatformCopy, 'stored' | 'body' | 'appliedT' | 'boundMs'> {
   /** The full cache key, since entries are named by its digest. */
   readonly key?: string;
   /** Used instead of `key`, so that older releases do not take the response for one with an empty body. */
@@ -78,7 +80,8 @@ export class PlatformCache {
   readonly #lookups: SingleFlight<PlatformCopy | null>;
   readonly #puts: SingleFlight<void>;
   readonly #notices: SingleFlight<string | null>;
-  #isAvailable = true;
+  #failures = 0;
+  #retryAt = 0;
   #hasWorked = false;
 
   constructor(deps: PlatformCacheDependencies) {
@@ -88,16 +91,16 @@ export class PlatformCache {
     this.#puts = new SingleFlight(deps.now, LOST_MS);
   }
 
-  /** False once it is known that there is no such cache. */
+  /** False while there seems to be no such cache. */
   get isAvailable(): boolean {
-    return this.#isAvailable;
+    return this.#hasWorked || this.#deps.now() >= this.#retryAt;
   }
 
   /** Null if there is no copy, or the cache is slow. `variant` names a further entry of the key. Never rejects. */
   find(key: string, variant = ''): Promise<PlatformCopy | null> {
     return this.#lookups.run(variant + key, async () => {
       const name = await nameOf(key, this.#deps.prefix, variant);
-      if (!this.#isAvailable || name === null) return null;
+      if (!this.isAvailable || name === null) return null;
       const found = await within(
         this.#orNull(async (cache) => {
           const response = await cache.match(name);
@@ -110,13 +113,13 @@ export class PlatformCache {
     });
   }
 
-  /** Stores a copy. Does nothing while another request stores the same key. Never rejects. */
-  async keep(key: string, copy: PlatformCopy, variant = ''): Promise<void> {
-    if (!this.#isAvailable || this.#puts.isInFlight(variant + key)) return;
+  /** Stores a copy for `seconds`. Does nothing while another request stores the same key. Never rejects. */
+  async keep(key: string, copy: PlatformCopy, seconds: number, variant = ''): Promise<void> {
+    if (!this.isAvailable || this.#puts.isInFlight(variant + key)) return;
     await this.#puts.run(variant + key, async () => {
       const name = await nameOf(key, this.#deps.prefix, variant);
       if (name === null) return;
-      const headers = { 'cache-control': `max-age=${KEEP_SECONDS}` };
+      const headers = { 'cache-control': `max-age=${seconds}` };
       const put = (more = {}) =>
         this.#orNull((cache) =>
           cache.put(name, new Response(encode(key, copy), { headers: { ...headers, ...more } })),
@@ -125,6 +128,13 @@ export class PlatformCache {
       if (byteLength <= UNCOUNTED_BYTES_MAX) await put();
       else await this.#withMemory(byteLength, () => put({ [BYTES_HEADER]: String(byteLength) }));
     });
+  }
+
+  /** Overwrites a copy with an empty entry. Never rejects. */
+  async drop(key: string, variant = ''): Promise<void> {
+    const name = await nameOf(key, this.#deps.prefix, variant);
+    const headers = { 'cache-control': 'max-age=1' };
+    if (name !== null) await this.#orNull((cache) => cache.put(name, new Response('', { headers })));
   }
 
   /**
@@ -143,12 +153,14 @@ export class PlatformCache {
    * Stores a chunk, copying the bytes before it returns. Does nothing if memory is short, or while they are being
    * stored. Never rejects.
    */
-  async keepChunk(key: string, hash: string, bytes: Uint8Array): Promise<void> {
+  async keepChunk(key: string, hash: string, bytes: Uint8Array, seconds = 0): Promise<void> {
     const name = urlAt(key, `${this.#deps.prefix}/chunks/${hash}`);
-    if (!this.#isAvailable || name === null || this.#puts.isInFlight(name)) return;
+    if (!this.isAvailable || name === null || this.#puts.isInFlight(name)) return;
     const memory = this.#deps.reserve(bytes.byteLength);
     if (memory === null) return;
-    const response = new Response(bytes, { headers: { 'cache-control': `max-age=${KEEP_CHUNK_SECONDS}` } });
+    const response = new Response(bytes, {
+      headers: { 'cache-control': `max-age=${Math.max(seconds, CHUNK_SECONDS_MIN)}` },
+    });
     const put = async () => void (await this.#orNull((cache) => cache.put(name, response)));
     await holdMemory(memory, () => this.#puts.run(name, put));
   }
@@ -193,13 +205,14 @@ export class PlatformCache {
   }
 
   async #orNull<T>(use: (cache: RuntimeCache) => Promise<T>): Promise<T | null> {
-    if (!this.#isAvailable) return null;
+    if (!this.isAvailable) return null;
     try {
       const result = await use(await this.#deps.open());
       this.#hasWorked = true;
       return result;
     } catch {
-      this.#isAvailable = this.#hasWorked;
+      // A missing cache looks like one that fails, so the pauses begin at zero and keep doubling.
+      if (this.isAvailable) this.#retryAt = this.#deps.now() + RETRY_MS * (2 ** this.#failures++ - 1);
       return null;
     }
   }
@@ -237,11 +250,11 @@ function decode(key: string, bytes: Uint8Array): PlatformCopy | null {
   try {
     const bodyFrom = 4 + new DataView(bytes.buffer).getUint32(0);
     const head = JSON.parse(new TextDecoder().decode(bytes.subarray(4, bodyFrom))) as Head;
-    const { groupId, place, appliedT, boundMs, marks, endsT, meta, chunked } = head;
+    const { groupId, place, appliedT, boundMs, marks, deployment, meta, chunked } = head;
     if ((chunked ?? head).key !== key || appliedT === undefined || boundMs === undefined) return null;
     if (head.bodyBytes !== undefined && bodyFrom + head.bodyBytes !== bytes.byteLength) return null;
     if (chunked && chunked.body.hashes.length !== Math.ceil(chunked.body.bytes / CHUNK_BYTES)) return null;
-    const source = { groupId, place, appliedT, boundMs, marks, endsT };
+    const source = { groupId, place, appliedT, boundMs, marks, deployment };
     return { stored: decodeStored(meta), body: chunked?.body ?? bytes.slice(bodyFrom), ...source };
   } catch {
     return null;

@@ -17,7 +17,9 @@ import { type PurgeOptions, type Selection, selectionOf } from './purge-options.
 const PURGE_TIMEOUT_MS = 20_000;
 
 const PREVIEW_TIMEOUT_MS = 10_000;
-const HOLD_TIMEOUT_MS = 10_000;
+const DIRECTORY_TIMEOUT_MS = 10_000;
+const NOT_STRICT =
+  'The purge is not strict on routes that have or recently had cache.graceSeconds: each isolate may serve its copy for one more second';
 
 /** Receives the purge's log position in each group. */
 type SessionObserver = Pick<Session, 'recordPosition' | 'recordMapEpoch'>;
@@ -41,7 +43,7 @@ function holdLastBackup({ edge }: Caller, namespaces: readonly string[]): Promis
   return callObject(
     'purge-unavailable',
     'hold the last backup before the purge',
-    HOLD_TIMEOUT_MS,
+    DIRECTORY_TIMEOUT_MS,
     async () => {
       try {
         await edge.directory().recordFlush(namespaces);
@@ -91,7 +93,29 @@ export async function purgeSelection(
     const detail = `${shards.acked} of ${shards.total} shards have confirmed; missing: ${missing.join(', ')}`;
     throw new Problem('purge-pending', detail, { members });
   }
-  return { purgeId, guarantee, shards, matched, tookMs, ...reported(warnings) };
+  const done = { purgeId, guarantee, shards, matched, tookMs, ...reported(warnings) };
+  const coversResponses = selection.keys.length + marks.length > 0;
+  return guarantee === 'strict' && coversResponses && (await isGraceInUse(edge, purgeId))
+    ? { ...done, guarantee: 'committed', ...reported([...warnings, NOT_STRICT]) }
+    : done;
+}
+
+/** The Directory is asked after the wait, since this isolate's snapshot may lack a grace that was just added. */
+function isGraceInUse(edge: Caller['edge'], purgeId: string): Promise<boolean> {
+  return callObject(
+    'purge-unavailable',
+    `confirm that purge "${purgeId}" is strict`,
+    DIRECTORY_TIMEOUT_MS,
+    async () => {
+      try {
+        return await edge.directory().isGraceInUse();
+      } catch (error) {
+        // An earlier release has no grace.
+        if (String(error).includes('does not implement')) return false;
+        throw error;
+      }
+    },
+  );
 }
 
 /** Counts what the purge would cover, and changes nothing. */

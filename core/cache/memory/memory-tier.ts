@@ -4,14 +4,13 @@
 import type { SelectingFields } from '../../http/caching/vary.ts';
 import type { Fields } from '../../http/fields.ts';
 import { isForwardingHeader } from '../../http/forwarding/forward-fields.ts';
-import { isRangeRequest } from '../bypass.ts';
 import { varyNamesOf } from '../coalescing/flight-id.ts';
 import type { UrlStates } from '../coalescing/url-state.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { decideReuse } from '../serving/reuse.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import type { ChunkedBody } from './chunked-body.ts';
-import { type CachedReply, ReplyCache } from './reply-cache.ts';
+import { type CachedReply, type GraceCheck, ReplyCache } from './reply-cache.ts';
 
 export interface MemoryEntry extends CachedReply {
   readonly stored: StoredResponse;
@@ -39,17 +38,13 @@ export interface MemoryLookupRequest {
   readonly fallback?: string | null | undefined;
   /** The cache key drops or reorders parameters of the URL. Default false. */
   readonly isAlias?: boolean | undefined;
+  readonly isInGrace?: GraceCheck | undefined;
 }
 
 /** Memory that an entry needs besides its body and texts. */
 const OVERHEAD_BYTES = 512;
 const MARK_BYTES = 16;
 const HASH_BYTES = 96;
-/**
- * While a response is stale, one request per interval calls the shard, because its refresh may have finished or failed.
- */
-const STALE_LOOKUP_INTERVAL_MS = 1_000;
-const STALE_LOOKUP = 'stale lookup';
 const LAPSE_MS = 1_000;
 
 export class MemoryTier extends ReplyCache<MemoryEntry> {
@@ -59,35 +54,6 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
   constructor(bytesMax: number, urls: UrlStates) {
     super(bytesMax, { isSame: (one, other) => isSameVariant(one.stored, other.stored), bytesOf });
     this.#urls = urls;
-  }
-
-  /**
-   * Null if the shard must decide. Only responses that need no revalidation or background refresh are returned.
-   * O(variants × fields).
-   */
-  find(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
-    return this.#choose(key, request, nowMs, policy, false);
-  }
-
-  /**
-   * Returns a response within `stale-while-revalidate` if another request has called the shard for it in the last
-   * second. Otherwise returns null, and records that this request calls the shard, provided that it could refresh the
-   * response.
-   */
-  findStale(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
-    const found = this.#choose(key, request, nowMs, policy, true);
-    if (found === null) return null;
-    const url = this.#urls.open(key, nowMs);
-    if (url.isClaimed(STALE_LOOKUP, nowMs)) return found;
-    const { method, ownFields: fields } = request;
-    if (method !== 'GET' || isRangeRequest({ method, fields })) return null;
-    url.hold(STALE_LOOKUP, STALE_LOOKUP_INTERVAL_MS, nowMs);
-    return null;
-  }
-
-  /** A refresh has ended, so the next request that finds the response stale calls the shard. */
-  refreshEnded(key: string): void {
-    this.#urls.peek(key)?.release(STALE_LOOKUP);
   }
 
   /** The names in the Vary of a response that has just ceased to serve requests, probably in other isolates too. */
@@ -101,14 +67,9 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
       this.#urls.open(key, at).lapse = { vary: varyNamesOf([stored]), requestedAt, at };
   }
 
-  #choose(
-    key: string,
-    request: MemoryLookupRequest,
-    nowMs: number,
-    policy: ReusePolicy,
-    isStale: boolean,
-  ): MemoryHit | null {
-    const usable = this.usable(key, nowMs);
+  /** Null if the shard must decide. The response may be stale, if HTTP permits that. O(variants × fields). */
+  find(key: string, request: MemoryLookupRequest, nowMs: number, policy: ReusePolicy): MemoryHit | null {
+    const usable = this.usable(key, nowMs, request.isInGrace);
     if (usable.length === 0) return null;
     const stored = usable.map((held) => held.stored);
     const { method, keyParts, isAlias, fallback } = request;
@@ -117,8 +78,7 @@ export class MemoryTier extends ReplyCache<MemoryEntry> {
     const { decision, index } = decideReuse(keyed, stored, nowMs, policy);
     const held = index === null ? undefined : usable[index];
     if (held === undefined) return null;
-    if (decision.type === 'hit' && decision.refresh === isStale)
-      return { held, ttlSeconds: decision.ttlSeconds };
+    if (decision.type === 'hit') return { held, ttlSeconds: decision.ttlSeconds };
     this.onLapse(key, held, nowMs);
     return null;
   }
@@ -140,5 +100,5 @@ function sameText(a: SelectingFields, b: SelectingFields): boolean {
 function bytesOf({ stored, body, renewal }: MemoryEntry): number {
   const fields = stored.fields.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
   const bodyBytes = body instanceof Uint8Array ? body.byteLength : HASH_BYTES * body.hashes.length;
-  return OVERHEAD_BYTES + fields + bodyBytes + MARK_BYTES * (renewal?.marks?.length ?? 0);
+  return OVERHEAD_BYTES + fields + bodyBytes + MARK_BYTES * (renewal?.source.marks?.length ?? 0);
 }

@@ -1,6 +1,7 @@
 // An isolate's in-memory cache of shard replies. Each is usable for a limited time, measured on the isolate's own clock
 // from before the call was sent, so no two clocks are compared and a purge takes effect here within the staleness
 // bound. A reply stays usable for longer if later replies show that nothing has changed.
+import type { CopySource } from '../../replication/client/copy-freshness.ts';
 import { RoundelPolicy } from '../eviction/roundel-policy.ts';
 import { SizedCache } from '../eviction/sized-cache.ts';
 
@@ -16,32 +17,21 @@ export interface CachedReply {
 export interface ValidityExtension {
   /** Returns until when the reply may be used, given the latest information from its shard. */
   readonly renewedUntil: () => number;
-  /** From then on the response is stale, by this isolate's clock. */
+  /** The end of the copy's lifetime, by this isolate's clock. */
   readonly expiresAt: number;
-  /**
-   * Set only for a response that may be served stale; it starts at 0. A fill that replaces a stale response does not
-   * count as a change, so later replies cannot renew it. This keeps the last result of `renewedUntil` before
-   * `expiresAt`.
-   */
-  staleUntil?: number | undefined;
-  /** The replica group whose replies renew this one. */
-  readonly groupId?: string | undefined;
-  /**
-   * Hashes of the purge scopes that cover the reply (`marksOfCopy`). Without them, every purge of a scope invalidates
-   * it.
-   */
-  readonly marks?: readonly number[] | undefined;
+  readonly source: CopySource;
 }
 
 /** The rates of two clocks differ by less than this factor. */
 const CLOCK_DRIFT_FACTOR = 1.021;
 
-/**
- * Returns when a response becomes stale that, by another clock, had `freshMs` of freshness left when it was requested.
- */
-export function freshUntil(requestedAt: number, freshMs: number): number {
-  return requestedAt + freshMs / CLOCK_DRIFT_FACTOR;
+/** Returns when a lifetime ends of which, by another clock, `leftMs` were left at the time of the request. */
+export function localExpiry(requestedAt: number, leftMs: number): number {
+  return requestedAt + leftMs / CLOCK_DRIFT_FACTOR;
 }
+
+/** Decides whether a copy may be served although its proof has lapsed (grace.ts). */
+export type GraceCheck = (source: CopySource) => boolean;
 
 /** How replies of one kind are compared and measured. */
 export interface ReplyKind<H extends CachedReply> {
@@ -78,10 +68,10 @@ export class ReplyCache<H extends CachedReply> {
   }
 
   /** The replies for the key that may still be used. O(variants). */
-  usable(key: string, nowMs: number): readonly H[] {
+  usable(key: string, nowMs: number, isInGrace?: GraceCheck): readonly H[] {
     const known = this.#entries.get(key);
     if (known === undefined) return [];
-    const isUsable = (held: H) => mayBeUsed(held, nowMs);
+    const isUsable = (held: H) => mayBeUsed(held, nowMs, isInGrace);
     const lapsed = known.find((held) => !isUsable(held));
     if (lapsed === undefined) return known;
     this.onLapse(key, lapsed, nowMs);
@@ -93,9 +83,9 @@ export class ReplyCache<H extends CachedReply> {
   /** Called when a lookup finds that one of the key's replies may not be used. */
   protected onLapse(_key: string, _reply: H, _nowMs: number): void {}
 
-  /** Caches a reply, unless it is unusable or was requested before the last invalidation. */
+  /** Caches a reply, unless it has expired or was requested before the last invalidation. */
   store(key: string, held: H, nowMs: number): void {
-    if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;
+    if (held.requestedAt <= this.#invalidatedAt || !isWorthKeeping(held, nowMs)) return;
     const others = (this.#entries.get(key) ?? []).filter(
       (other) => isWorthKeeping(other, nowMs) && !this.#kind.isSame(other, held),
     );
@@ -111,6 +101,11 @@ export class ReplyCache<H extends CachedReply> {
     while (this.#entries.bytes > bytes) if (this.#entries.takeVictim() === null) return;
   }
 
+  /** Drops the replies for a key, without rejecting those that are on their way. */
+  delete(key: string): void {
+    this.#entries.delete(key);
+  }
+
   /** Invalidates a key that this isolate has just written or purged. */
   invalidate(key: string, nowMs: number): void {
     this.#invalidatedAt = nowMs;
@@ -121,24 +116,22 @@ export class ReplyCache<H extends CachedReply> {
   invalidateByMarks(marks: readonly number[], nowMs: number): void {
     this.#invalidatedAt = nowMs;
     const purged = new Set(marks);
-    const isCovered = ({ renewal }: H) => renewal?.marks?.some((mark) => purged.has(mark)) ?? true;
+    const isCovered = ({ renewal }: H) => renewal?.source.marks?.some((mark) => purged.has(mark)) ?? true;
     this.#entries.deleteIf((replies) => replies.some(isCovered));
   }
 }
 
-function mayBeUsed({ usableUntil, renewal }: CachedReply, nowMs: number): boolean {
+export function mayBeUsed(
+  { usableUntil, renewal }: CachedReply,
+  nowMs: number,
+  isInGrace?: GraceCheck,
+): boolean {
   if (nowMs < usableUntil) return true;
-  if (renewal === undefined) return false;
-  if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);
-  const until = renewal.renewedUntil();
-  if (renewal.staleUntil !== undefined) renewal.staleUntil = until;
-  return nowMs < until;
+  if (renewal === undefined || nowMs >= renewal.expiresAt) return false;
+  return nowMs < renewal.renewedUntil() || isInGrace?.(renewal.source) === true;
 }
 
 /** True if the reply is usable or may still be renewed. */
 function isWorthKeeping({ usableUntil, renewal }: CachedReply, nowMs: number): boolean {
-  return (
-    nowMs < usableUntil ||
-    (renewal !== undefined && nowMs < Math.max(renewal.expiresAt, renewal.staleUntil ?? 0))
-  );
+  return nowMs < Math.max(usableUntil, renewal?.expiresAt ?? 0);
 }

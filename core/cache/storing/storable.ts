@@ -92,7 +92,7 @@ export interface Exchange {
 /** A stale response is kept this long, for validation or in case the origin fails. */
 const STALE_KEEP_MS = 24 * 3_600_000;
 /** Origins may state absurdly long times for stale use. */
-const STALE_KEEP_MS_MAX = 30 * 24 * 3_600_000;
+export const STALE_KEEP_MS_MAX = 30 * 24 * 3_600_000;
 
 /** The caller must check that the body is complete. O(fields). */
 export function decideStorable(exchange: Exchange, policy: CachePolicy, variesByCoding = false): Storable {

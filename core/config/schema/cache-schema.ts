@@ -112,6 +112,12 @@ export const cacheSchema = z.strictObject({
       'Seconds after expiry during which a stale response is served while it is revalidated in the ' +
         'background. Applies if the response has no `stale-while-revalidate` and is not an error.',
     ),
+  graceSeconds: integer(0, 86_400)
+    .optional()
+    .describe(
+      'After a pause of up to this many seconds, an isolate serves its copies for up to one second while it checks for ' +
+        'purges and configuration changes. This [weakens purges](../purging.md#grace). Default: 0.',
+    ),
   staleIfErrorSeconds: seconds
     .optional()
     .describe(

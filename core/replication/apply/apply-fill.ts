@@ -5,7 +5,7 @@
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { CommandOf, CommandResult, FillRefusal } from '../state/commands.ts';
-import { mayBeCopied, recordChange } from '../state/copies.ts';
+import { copyEndsAt, recordChange } from '../state/copies.ts';
 import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHeads, readRows, readTombstone } from '../state/overlay.ts';
@@ -31,7 +31,8 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
   if (purges) removeAll(step, point, key);
   if (reason !== null) return { type: 'fill-refused', reason };
 
-  if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));
+  if (siblings.length > 0 && affectsCachedCopies(step, point, command))
+    recordChange(step, point, marksOfKey(key));
   if (!purges) evictVariants(step, point, command, siblings);
   if (siblings.some((row) => row.variant === variant)) step.state.overlay.refills += 1;
   storeRow(step, {
@@ -50,16 +51,22 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
 }
 
 /**
- * Whether the fill replaces, or joins, a response that edges may still hold copies of. The copies of a purged response
- * ended with the purge. Recording its refill too would push other changes off the list, and so invalidate all copies.
+ * Whether edges must drop their copies of the key. Those of a purged response ended with the purge, and those of a stale
+ * one outlast its refresh for as long as HTTP allows.
  */
-function affectsCachedCopies(step: Step, { t }: ApplyPoint, siblings: readonly RowHead[]): boolean {
-  const [first] = siblings;
-  if (first === undefined) return false;
-  const { overlay } = step.state;
-  return readRows(overlay, step.store, first.key).some(
-    (row) => mayBeCopied(step, row, t) && visibilityOf(overlay, step.store, row, t).type !== 'purged',
+function affectsCachedCopies({ state, store }: Step, { t }: ApplyPoint, fill: Fill): boolean {
+  const { overlay, limits } = state;
+  const rows = readRows(overlay, store, fill.key).filter(
+    (row) => visibilityOf(overlay, store, row, t).type !== 'purged',
   );
+  if (rows.some((row) => copyEndsAt(row, limits) > t)) return true;
+  return rows.length > 0 && !rows.some((row) => isRefreshOf(row, fill, t));
+}
+
+/** A purge of a new tag would miss the old copies, and a fill that expires sooner withdraws the response. */
+function isRefreshOf(row: RowHead, { variant, tags, ttlMs }: Fill, t: number): boolean {
+  const known = new Set(row.tags);
+  return row.variant === variant && tags.every((tag) => known.has(tag)) && t + ttlMs >= (row.expireAt ?? 0);
 }
 
 /** True if a purge by tag, by prefix or of everything has come after the token, or its stamp may be forgotten. */

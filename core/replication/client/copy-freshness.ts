@@ -9,21 +9,12 @@ import { KnownChanges } from './known-changes.ts';
 /** The replica group and log position at which a copy was read. */
 export interface CopySource {
   readonly groupId: string;
+  readonly place: Viewstamp;
   /** The logged time at that position, and the staleness bound that held. */
   readonly appliedT: number;
   readonly boundMs: number;
   /** The copy's invalidation hashes, from `marksOfCopy`. Without them any change invalidates the copy. */
   readonly marks?: readonly number[] | undefined;
-}
-
-/** A copy that another edge has read. No clock of this edge can determine when it goes stale. */
-export interface SharedSource extends CopySource {
-  readonly place: Viewstamp;
-  /**
-   * From this logged time on it may be replaced without a change (`copyEndsAt`). Without it any op invalidates the
-   * copy.
-   */
-  readonly endsT?: number | undefined;
 }
 
 /**
@@ -47,7 +38,6 @@ const MARKS_MAX = 1_024;
 
 export class CopyFreshness {
   readonly #byChange = new GroupFreshness();
-  readonly #byOp = new GroupFreshness();
   readonly #groups = new Map<string, Group>();
   readonly #marksMax: number;
 
@@ -65,7 +55,6 @@ export class CopyFreshness {
   recordRead(groupId: string, terms: CacheValidity, position: Viewstamp, until: number): void {
     const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
     this.#byChange.record(groupId, changedT, until, boundMs);
-    this.#byOp.record(groupId, appliedT, until, boundMs);
     let group = this.#groups.get(groupId);
     // A replica that lags behind must not undo what is known.
     if (group !== undefined && changedT < group.changes.fromT) return;
@@ -83,29 +72,27 @@ export class CopyFreshness {
     this.#byChange.record(groupId, changedT, until, boundMs);
   }
 
-  /** Until when a fresh copy that this edge has read may be served; −Infinity if not at all. */
+  /** Until when replies prove that no purge concerns the copy, whoever has read it; −Infinity if none does. */
   usableUntil(copy: CopySource): number {
     const { groupId, appliedT, boundMs } = copy;
     const seenT = this.#groupIfUnchanged(copy)?.changes.seenT ?? appliedT;
     return this.#byChange.usableUntil(groupId, Math.max(appliedT, seenT), boundMs);
   }
 
-  /** Whether any shared copy of the group could be used. */
+  /** Whether any copy of the group could be used. */
   mayShare(groupId: string, nowMs: number): boolean {
-    return this.#byOp.hasAny(groupId, nowMs);
+    return this.#byChange.hasAny(groupId, nowMs);
   }
 
-  /**
-   * Until when another edge's copy may be served; −Infinity if not at all. `purge` is the newest purge made through
-   * this edge, whose client must see nothing older.
-   */
-  sharedUntil(copy: SharedSource, purge: Viewstamp | null): number {
-    const { groupId, appliedT, boundMs, endsT = appliedT } = copy;
-    const group = this.#groupIfUnchanged(copy);
-    const knownT = Math.max(appliedT, Math.min(group?.appliedT ?? appliedT, endsT - 1));
-    const position = knownT === group?.appliedT ? group.position : copy.place;
-    if (purge !== null && isNewer(purge, position)) return Number.NEGATIVE_INFINITY;
-    return this.#byOp.usableUntil(groupId, knownT, boundMs);
+  /** True if the copy was valid by the last reply to a read, however old that is. */
+  isUnchanged(copy: CopySource): boolean {
+    return this.#groupIfUnchanged(copy) !== undefined;
+  }
+
+  /** True if the copy may lack `purge`, the newest one made through this edge, whose client must see nothing older. */
+  mayPrecede(copy: CopySource, purge: Viewstamp | null): boolean {
+    if (purge === null || !isNewer(purge, copy.place)) return false;
+    return isNewer(purge, this.#groupIfUnchanged(copy)?.position ?? copy.place);
   }
 
   /** The copy's group, if no known change concerns the copy. */

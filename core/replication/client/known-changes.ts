@@ -1,7 +1,7 @@
 // An edge's record of which keys and purge scopes of one replica group have changed, so that it invalidates only the
 // cached copies that are affected. It has every change over a contiguous range of the log, as hashes called marks
 // (state/change-marks.ts). A reply that does not connect to the range starts a new one.
-import type { Change } from '../state/client-requests.ts';
+import type { Change } from '../state/store.ts';
 
 export class KnownChanges {
   /** Every change after this logged time is known. */

@@ -24,6 +24,7 @@ import { type PendingItem, type PrimaryState, scheduleDiscards } from '../state/
 import { heldByQuorum } from '../state/quorum.ts';
 import { isNormal } from '../state/replica-predicates.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
+import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step, setTimer } from '../state/step.ts';
 import { screenQueue } from '../transactions/held.ts';
 import { waitsForCapacity } from './capacity-wait.ts';
@@ -257,14 +258,17 @@ function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: numbe
 
 /**
  * Returns what the edge needs to cache the response that it has just stored. Undefined unless this item is a fill that
- * was stored and is still in place, and the entry has invalidated no cached copy.
+ * was stored and is still in place, and no purge in the same entry covers it.
  */
 function copyTerms({ state, store }: Step, command: Command, item: number): CacheValidity | undefined {
   const { appliedT, changedT } = state.head;
-  if (command.type !== 'fill' || changedT === appliedT) return undefined;
+  if (command.type !== 'fill') return undefined;
   const row = readRowHead(state.overlay, store, command);
   const isStoredHere = row?.writtenAt === appliedT && row.item === item;
-  return isStoredHere ? { appliedT, changedT, boundMs: boundMsOf(state) } : undefined;
+  const seen = row && isStoredHere ? visibilityOf(state.overlay, store, row, appliedT) : null;
+  return seen?.type === 'live' && seen.staleFrom === null
+    ? { appliedT, changedT, boundMs: boundMsOf(state) }
+    : undefined;
 }
 
 /** A fill ends its lease, accepted or not. A change that makes running fetches useless lets new ones start. */

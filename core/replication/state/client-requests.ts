@@ -14,7 +14,7 @@ import type {
   TransactionHome,
 } from './commands.ts';
 import type { LogPosition } from './log-position.ts';
-import type { EntryWalk, Row, WalkedRow } from './store.ts';
+import type { ChangeList, EntryWalk, Row, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export type ClientRequest =
@@ -202,15 +202,6 @@ export interface CacheValidity {
   readonly boundMs: number;
   /** Only for a read whose `seenT` is before `changedT`. Older releases never list any. */
   readonly changes?: ChangeList | undefined;
-}
-
-/** The logged time of an op, and one thing that it changed (change-marks). */
-export type Change = readonly [t: number, mark: number];
-
-/** Every change after the one at `afterT`, oldest first. */
-export interface ChangeList {
-  readonly afterT: number;
-  readonly list: readonly Change[];
 }
 
 /** The configured staleness bound, as a caller knows it. */

@@ -4,28 +4,52 @@
 // time, which always grows, whereas a storage that was rolled back repeats op numbers.
 //
 // A replica also remembers what its recent changes affected (change-marks.ts), and lists those that the edge has not
-// seen, so that other copies stay valid. The list is only in memory. Where it does not reach back far enough, all
-// copies are invalid.
+// seen, so that other copies stay valid. The list is stored with the head. Where it does not reach back far enough,
+// all copies are invalid.
 //
-// A fill that replaces a stale response invalidates no copy: copies expire when the response goes stale, which each
-// edge counts by its own clock. Whether the response was stale is decided by the group's time, which runs evenly only
-// within one instance of one primary. So each instance marks the log before its first op that depends on time. What was
-// written before the mark may still be cached, whatever its age appears to be.
+// The refresh of a stale response is no change (apply-fill.ts), and neither is its expiry, since HTTP's rules end those
+// copies. The group's time runs evenly only within one instance of one primary, so each instance marks the log before
+// its first op that depends on time. What was written before the mark may expire early, which does count as a change.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
-import type { Change, ChangeList } from './client-requests.ts';
 import type { Command } from './commands.ts';
 import type { ReplicaLimits } from './limits.ts';
 import type { ApplyPoint } from './log-entry.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { Step } from './step.ts';
-import type { Row, RowHead } from './store.ts';
+import type { Change, ChangeList, Row, RowHead, StoredChanges } from './store.ts';
 
 /** Records a change: copies with one of these marks may be invalid if they were read before this op. */
 export function recordChange({ state }: Step, { t }: ApplyPoint, marks: readonly number[]): void {
   state.head.changedT = t;
   const { recentChanges: recent, limits } = state;
   for (const mark of marks) recent.list.push([t, mark]);
+  if (recent.list.length > limits.changesMax && holdsResponses(state)) dropRepeats(recent.list);
   while (recent.list.length > limits.changesMax) recent.afterT = (recent.list.shift() as Change)[0];
+}
+
+/** Edges copy only responses, so other shards need not pay for a list that reaches far back. */
+const holdsResponses = ({ head }: ReplicaState): boolean => head.httpBytes > 0;
+
+/** Only the last change of a mark matters, so a busy form must not push the other changes off the list. */
+function dropRepeats(list: Change[]): void {
+  const lastOf = new Map(list.map((change) => [change[1], change]));
+  list.splice(0, list.length, ...list.filter((change) => lastOf.get(change[1]) === change));
+}
+
+/** What to store with the head, so that the list outlasts hibernation. */
+export function changesToStore(state: ReplicaState): StoredChanges {
+  const { afterT, list } = state.recentChanges;
+  return list.length > 0 && holdsResponses(state) ? { changes: { afterT, list: [...list] } } : {};
+}
+
+/** An earlier release applies changes without updating the stored list, which then has a gap. */
+export function restoreChanges(
+  stored: ChangeList | undefined,
+  changedT: number,
+): ReplicaState['recentChanges'] {
+  return stored?.list.at(-1)?.[0] === changedT
+    ? { afterT: stored.afterT, list: [...stored.list] }
+    : { afterT: changedT, list: [] };
 }
 
 /** The changes after the one at `seenT`, or all that are remembered if that one is not. Undefined if none is newer. */
@@ -51,14 +75,7 @@ export function isAgeKnown({ state }: Step, { writtenAt }: Pick<RowHead, 'writte
   return writtenAt >= state.head.clockT;
 }
 
-/** Whether edges may still use copies of the row at logged time `t`. */
-export function mayBeCopied(step: Step, row: Row, t: number): boolean {
-  return !isAgeKnown(step, row) || copyEndsAt(row, step.state.limits) > t;
-}
-
-/**
- * When copies of the row expire, by the group's time: when a response goes stale, or when a key-value entry expires.
- */
+/** When a response goes stale, or a key-value entry expires, by the group's time. */
 export function copyEndsAt(
   { key, writtenAt, expireAt, value }: Pick<Row, 'key' | 'writtenAt' | 'expireAt' | 'value'>,
   { freshMsOf }: Pick<ReplicaLimits, 'freshMsOf'>,

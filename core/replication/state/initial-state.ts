@@ -1,6 +1,7 @@
 // Builds a replica's state at boot from its store. It knows nothing about the other replicas yet.
 
 import { assert } from './assert.ts';
+import { restoreChanges } from './copies.ts';
 import { isAdmitted, unappliedReadmissions } from './incarnations.ts';
 import { DEFAULT_LIMITS, type ReplicaLimits } from './limits.ts';
 import { initialMaintenance } from './maintenance-record.ts';
@@ -16,7 +17,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
   assert(durable !== null, () => 'a replica was created before its identity was stored');
   const { identity, view, floor, beforeFirst, firstOp, lastLogged, lastT, logBytes, isInstalling, ...rest } =
     durable;
-  const { forsaken, aheadMs, ...head } = rest;
+  const { forsaken, aheadMs, changes, ...head } = rest;
   const { memberId: replicaId, memberCount: replicaCount } = identity;
   assert(
     Number.isInteger(replicaId) && replicaId >= 0 && replicaId < replicaCount,
@@ -39,7 +40,7 @@ export function initialState(store: ReplicaStore, limits: Partial<ReplicaLimits>
       readmissions: unappliedReadmissions(store, head.applied, lastLogged.op),
     },
     overlay: emptyOverlay(),
-    recentChanges: { afterT: head.changedT, list: [] },
+    recentChanges: restoreChanges(changes, head.changedT),
     nonce: '',
     // Each view starts with an op of its own, except the very first.
     primary:

@@ -14,14 +14,14 @@
 // - Fenced: `loss.isFenced` is true. Its storage was replaced or rolled back, and does nothing more.
 // - Frozen: `isFrozen` is set in its maintenance record. It has left the group for a shard reset.
 
-import type { Change, ClientRequest } from './client-requests.ts';
+import type { ClientRequest } from './client-requests.ts';
 import type { ReplicaLimits } from './limits.ts';
 import type { LogEntry, LoggedReadmission } from './log-entry.ts';
 import type { MaintenanceRecord } from './maintenance-record.ts';
 import type { Echo, HashMark, SeenProgress, TimerName } from './messages.ts';
 import type { Overlay } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
-import type { AppliedHead, Identity, Row } from './store.ts';
+import type { AppliedHead, Change, Identity, Row } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export interface TailEntry {

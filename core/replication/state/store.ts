@@ -164,8 +164,22 @@ export interface AppliedHead {
   readonly incarnations: readonly number[];
 }
 
+/** The logged time of an op, and one thing that it changed (change-marks). */
+export type Change = readonly [t: number, mark: number];
+
+/** Every change after the one at `afterT`, oldest first. */
+export interface ChangeList {
+  readonly afterT: number;
+  readonly list: readonly Change[];
+}
+
+/** Stored with the head, but not part of a snapshot. */
+export interface StoredChanges {
+  readonly changes?: ChangeList;
+}
+
 /** Read once at boot. Afterwards the core's own copy is current. All zeros for a new replica. */
-export interface DurableHead extends AppliedHead {
+export interface DurableHead extends AppliedHead, StoredChanges {
   readonly identity: Identity;
   readonly view: number;
   readonly lastLogged: Viewstamp;
@@ -310,7 +324,7 @@ export type Write =
   /** Removes every entry with `op <= before.op`. `before` is then the viewstamp before the first entry. */
   /** `frees`: the space of the entries is needed for other data. */
   | { readonly type: 'truncatePrefix'; readonly before: Viewstamp; readonly frees?: true }
-  | ({ readonly type: 'applied' } & AppliedHead)
+  | ({ readonly type: 'applied' } & AppliedHead & StoredChanges)
   | { readonly type: 'putRow'; readonly row: Row }
   | { readonly type: 'deleteRow'; readonly address: RowAddress }
   | { readonly type: 'tombstone'; readonly tombstone: Tombstone }

@@ -59,6 +59,37 @@ export const EDGE_MUTANTS: readonly EdgeMutant[] = [
   },
 ];
 
+export const GRACE_MUTANTS: readonly Omit<EdgeMutant, 'firstSeed'>[] = [
+  {
+    name: 'the grace lasts while the shard is unreachable',
+    shows: /^after its second/,
+    file: 'core/cache/memory/grace.ts',
+    find: ' && nowMs < endsAt',
+    replace: '',
+  },
+  {
+    name: 'a pause of any length gets grace',
+    shows: /^after the grace/,
+    file: 'core/cache/memory/grace.ts',
+    find: 'nowMs >= lapsedAt + graceMs',
+    replace: 'false',
+  },
+  {
+    name: 'a route with access rules gets grace',
+    shows: /^guarded/,
+    file: 'worker/data-plane/cache/copies/copy-rule.ts',
+    find: ' || hasRules(route)',
+    replace: '',
+  },
+  {
+    name: 'a reload gets grace',
+    shows: /^reload/,
+    file: 'worker/data-plane/cache/copies/copy-rule.ts',
+    find: ' && !isReload',
+    replace: '',
+  },
+];
+
 /** Throws if an edit does not fit its file, or the file is not part of the Worker. */
 export async function bundleWorld(folder: string, edits: readonly Edit[]): Promise<Bundle> {
   const unused = new Set(edits);

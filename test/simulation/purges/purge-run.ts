@@ -12,7 +12,7 @@ import type {
 } from '../../../tools/cost/meter/world-protocol.ts';
 
 /** Long enough for a failover, so that a deposed primary still serves bounded reads for a while. */
-const BOUND_MS = 8_000;
+export const BOUND_MS = 8_000;
 const LEVELS = ['bounded', 'linearizable'] as const;
 
 /** With two of four seeds the isolates renew their copies in the background, by each other's calls. */
@@ -22,7 +22,7 @@ export const configOf = (seed: number): ConfigDocument => ({
     id: consistency,
     match: { paths: [`/${consistency}/*`] },
     pool: 'web',
-    cache: { enabled: true, consistency },
+    cache: { enabled: true, consistency, staleWhileRevalidateSeconds: 3_600 },
   })),
   staleness: { boundMs: BOUND_MS, keepWarm: (seed - 1) % 4 >= 2 },
 });
@@ -47,6 +47,7 @@ interface Page {
   /** At each isolate that it is requested from, by default all of `VISITED_CENTERS`. */
   readonly visitsEveryMs: number;
   readonly isolates?: readonly number[];
+  readonly maxAge?: number;
   readonly rangeShare?: number;
   readonly changesFromMs?: number;
 }
@@ -75,6 +76,8 @@ const PAGES: readonly Page[] = [
     rangeShare: 0,
     changesFromMs: PARTITION.fromMs,
   },
+  // This page is mostly served from stale copies.
+  { level: 'bounded', bodyMs: 100, visitsEveryMs: 2_000, maxAge: 1 },
 ];
 const BYTES = 4_000;
 const CHANGES_EVERY_MS = 2_500;
@@ -122,11 +125,11 @@ export function purgeRunOf(seed: number): PurgeRun {
   };
   for (const [
     page,
-    { level, bodyMs, visitsEveryMs, isolates, rangeShare = 0.3, changesFromMs },
+    { level, bodyMs, visitsEveryMs, isolates, rangeShare = 0.3, changesFromMs, maxAge = 3_600 },
   ] of PAGES.entries()) {
     const changesAt = timesEvery(CHANGES_EVERY_MS, changesFromMs);
     const prefix = `https://shop.test/${level}/${page}/`;
-    const url = `${prefix}page?maxAge=3600&bytes=${BYTES}&bodyMs=${bodyMs}&changesAt=${changesAt.join('-')}`;
+    const url = `${prefix}page?maxAge=${maxAge}&bytes=${BYTES}&bodyMs=${bodyMs}&changesAt=${changesAt.join('-')}`;
     for (const [i, atMs] of changesAt.entries()) {
       const isolate = next() < 0.1 ? below(VISITED_CENTERS.length) : centers.length - 1 - below(2);
       const selection = next() < 0.8 ? { urls: [url] } : { prefixes: [prefix] };
@@ -152,7 +155,7 @@ export function purgeRunOf(seed: number): PurgeRun {
   return { run: { seed, centers, targets, visits, fromMs: 0, untilMs: UNTIL_MS, faults }, roles: planned };
 }
 
-function purgeOf(selection: object): WorldTarget {
+export function purgeOf(selection: object): WorldTarget {
   return {
     method: 'POST',
     url: 'https://shop.test/_roundel/v1/purge',

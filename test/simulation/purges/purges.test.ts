@@ -10,7 +10,8 @@ import type { Bundle } from '../../../local/bundle/build-bundle.ts';
 import { startMeter } from '../../../tools/cost/measure/testbed.ts';
 import type { WorldResult } from '../../../tools/cost/meter/world-protocol.ts';
 import { editsOf } from '../../../tools/simulate/mutants/mutant.ts';
-import { bundleWorld, EDGE_MUTANTS } from './edge-mutants.ts';
+import { bundleWorld, EDGE_MUTANTS, GRACE_MUTANTS } from './edge-mutants.ts';
+import { checkGrace, GRACE_CONFIG, graceRunOf } from './grace-run.ts';
 import { configOf, purgeRunOf, violationsOf } from './purge-run.ts';
 
 const { ROUNDEL_TEST_SEED, ROUNDEL_TEST_PURGE_SEEDS = 4 } = process.env;
@@ -33,6 +34,12 @@ async function play(bundle: Bundle, seed: number) {
   return { result, violations: violationsOf(planned, result) };
 }
 
+async function playGrace(bundle: Bundle, seed: number) {
+  const run = graceRunOf(seed);
+  const meter = await startMeter(bundle, GRACE_CONFIG);
+  return checkGrace(run, await meter.post<WorldResult>('world', run).finally(meter.stop));
+}
+
 describe('after a confirmed purge and the staleness bound', () => {
   let bundle: Bundle;
   beforeAll(async () => {
@@ -42,6 +49,12 @@ describe('after a confirmed purge and the staleness bound', () => {
   it("an isolate that returns after a pause does not go by its neighbor's old renewal", async () => {
     const { result, violations } = await play(bundle, 0);
     expect([violations, result.contents.at(-1)?.versions]).toEqual([[], [1]]);
+  });
+
+  it.each(SEEDS)('an isolate with grace is late for one second at most, with seed %i', async (seed) => {
+    const { late, violations } = await playGrace(bundle, seed);
+    expect(violations).toEqual([]);
+    expect(late).toBeGreaterThan(10);
   });
 
   it.each(SEEDS)('no request gets an older version, with seed %i', async (seed) => {
@@ -60,6 +73,14 @@ describe('after a confirmed purge and the staleness bound', () => {
 });
 
 describe('the check catches the mutant', () => {
+  it.for(GRACE_MUTANTS.map((mutant, i) => ({ ...mutant, i })))('$name', async ({ shows, i, ...mutant }) => {
+    const { violations } = await playGrace(
+      await bundleWorld(join(scratch, `grace-${i}`), editsOf(mutant)),
+      1,
+    );
+    expect(violations).toContainEqual(expect.stringMatching(shows));
+  });
+
   it.for(EDGE_MUTANTS.map((mutant, i) => ({ ...mutant, i })))(
     '$name',
     async ({ firstSeed, shows, i, ...mutant }) => {

@@ -7,10 +7,14 @@ import { must } from '../engine/violation.ts';
 export class ChangeLists {
   /** The logged times of changes that any replica has applied, ascending. */
   private readonly times: number[] = [];
+  /** One mark of each. A later change of that mark may take its place in a list. */
+  private readonly marks = new Map<number, number | undefined>();
 
   /** Call it once the step is durable: a crash can take back what a group of one has applied. */
-  applied(changedT: number): void {
-    if (changedT > (this.times.at(-1) ?? 0)) this.times.push(changedT);
+  applied(changedT: number, mark: number | undefined): void {
+    if (changedT <= (this.times.at(-1) ?? 0)) return;
+    this.times.push(changedT);
+    this.marks.set(changedT, mark);
   }
 
   /** O(changes in the lists). */
@@ -22,7 +26,9 @@ export class ChangeLists {
       if (changes === undefined) continue;
       const listed = new Set(changes.list.map(([t]) => t));
       const after = times.slice(times.findLastIndex((t) => t <= changes.afterT) + 1);
-      const missing = after.find((t) => t <= changedT && !listed.has(t));
+      const isRepeated = (t: number) =>
+        changes.list.some(([at, mark]) => at > t && mark === this.marks.get(t));
+      const missing = after.find((t) => t <= changedT && !listed.has(t) && !isRepeated(t));
       must(missing === undefined, 'I8', () => `replica ${id} lists changes without the one at ${missing}`);
     }
   }

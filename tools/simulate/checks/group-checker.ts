@@ -35,6 +35,7 @@ interface StepState {
   readonly applied: number;
   readonly stateHash: number;
   readonly changedT: number;
+  readonly changedMark: number | undefined;
   readonly view: number;
   /** The view before the step, which may commit by that view's votes and then leave it. */
   readonly viewBefore: number;
@@ -90,6 +91,7 @@ export class GroupChecker implements Observer {
       applied: state.head.applied,
       stateHash: state.head.stateHash,
       changedT: state.head.changedT,
+      changedMark: state.recentChanges.list.at(-1)?.[1],
       view: state.view,
       viewBefore: this.views.get(instance) ?? state.view,
       isNormalPrimary: isNormal(state),
@@ -150,7 +152,7 @@ export class GroupChecker implements Observer {
   private settled(replica: SimulatedReplica, instance: Instance, stepState: StepState): void {
     this.checkCommitted(replica, instance, stepState);
     this.checkHash(replica, stepState);
-    this.changeLists.applied(stepState.changedT);
+    this.changeLists.applied(stepState.changedT, stepState.changedMark);
     if (stepState.isNormalPrimary && !instance.isSuperseded) this.checkPrimary(replica, instance, stepState);
     if (instance.isSuperseded) return;
     const { commit, view } = replica.disk.durable;

@@ -35,6 +35,8 @@ export interface ObservedRead {
   readonly isCopy: boolean;
   /** ...beyond its own bound, since a later reply reported that nothing had changed. */
   readonly isRenewed: boolean;
+  /** Another edge has left the copy, so this one's clock cannot tell when it expires. */
+  readonly isShared?: boolean;
   /** Only this variant was seen; null = all variants of the key. */
   readonly variant: string | null;
   readonly rows: readonly LiveRow[];

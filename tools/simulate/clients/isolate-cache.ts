@@ -3,17 +3,16 @@
 // After that it stays usable while any reply of its group shows that no change concerns it
 // (core/replication/client/copy-freshness). Edges may also share what they have read, as through the cache of a data
 // center.
-import { type CachedReply, freshUntil, ReplyCache } from '../../../core/cache/memory/reply-cache.ts';
+import { type CachedReply, localExpiry, ReplyCache } from '../../../core/cache/memory/reply-cache.ts';
 import {
   CopyFreshness,
+  type CopySource,
   copyUsableUntil,
-  type SharedSource,
 } from '../../../core/replication/client/copy-freshness.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
 import type { ClientReply, LiveRow } from '../../../core/replication/state/client-requests.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
-import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { freshMsOf } from './origin.ts';
 
 export interface Copy extends CachedReply {
@@ -31,8 +30,17 @@ type Result = Extract<ClientReply, { type: 'result' }>;
 /** Enough for every key of a run. */
 const BYTES_MAX = 10_000;
 
+/** Every response may be served for this long after it goes stale. */
+const STALE_WINDOW_MS = 10_000;
+
+const lifetimeEndOf = (row: LiveRow): number =>
+  Math.min(copyEndsAt(row, { freshMsOf }) + STALE_WINDOW_MS, row.expireAt ?? Infinity);
+
 /** The cache of a data center: the last copy of each key that any of its edges has left. */
-export type SharedCopies = Map<string, Pick<Copy, 'rows' | 't'> & { readonly source: SharedSource }>;
+export type SharedCopies = Map<
+  string,
+  Pick<Copy, 'rows' | 'variant' | 't'> & { readonly source: CopySource }
+>;
 
 export interface CacheOptions {
   readonly shared?: SharedCopies | undefined;
@@ -70,24 +78,17 @@ export class IsolateCache {
     const usableUntil = copyUsableUntil(sentAt, boundMs, ageMs);
     this.renewals.recordRead(groupId, reply, bookmark, usableUntil);
     if (rows.length === 0 || !mayCopy) return;
-    const isFresh = latestT !== null && rows.every(({ staleFrom }) => staleFrom === null);
-    const endsT = Math.min(...rows.map((row) => copyEndsAt(row, { freshMsOf })));
-    const known = isFresh && { marks: rows.flatMap(marksOfCopy), endsT };
-    const source = { groupId, place: bookmark, appliedT, boundMs, ...known };
-    const renewal = isFresh
-      ? {
-          expiresAt: freshUntil(sentAt, endsT - latestT),
-          marks: source.marks,
-          staleUntil: isKvEntryKey(key) ? undefined : 0,
-          renewedUntil: () => this.renewals.usableUntil(source),
-        }
+    const isRenewable = latestT !== null && rows.every(({ staleFrom }) => staleFrom === null);
+    const source = { groupId, place: bookmark, appliedT, boundMs, marks: rows.flatMap(marksOfCopy) };
+    const renewal = isRenewable
+      ? this.validityOf(source, localExpiry(sentAt, Math.min(...rows.map(lifetimeEndOf)) - latestT))
       : undefined;
     this.held.store(
       key,
       { groupId, rows, variant: null, bookmark, t, requestedAt: sentAt, usableUntil, renewal },
       now,
     );
-    this.shared?.set(key, { rows, t, source });
+    if (isRenewable) this.shared?.set(key, { rows, variant: null, t, source });
   }
 
   /** A stored fill is a copy at once. */
@@ -102,14 +103,9 @@ export class IsolateCache {
     const usableUntil = sentAt + copy.boundMs;
     this.renewals.recordFill(groupId, copy, usableUntil);
     const { key, variant } = row;
-    const freshMs = copyEndsAt({ ...row, writtenAt: 0 }, { freshMsOf });
-    const source = { groupId, ...copy, marks: marksOfCopy(row) };
-    const renewal = {
-      expiresAt: freshUntil(sentAt, freshMs),
-      marks: source.marks,
-      staleUntil: 0,
-      renewedUntil: () => this.renewals.usableUntil(source),
-    };
+    const source = { groupId, place: bookmark, ...copy, marks: marksOfCopy(row) };
+    const renewal = this.validityOf(source, localExpiry(sentAt, lifetimeEndOf({ ...row, writtenAt: 0 })));
+    this.shared?.set(key, { rows: [row], variant, t: 0, source });
     this.held.store(
       key,
       { groupId, rows: [row], variant, bookmark, t: 0, requestedAt: sentAt, usableUntil, renewal },
@@ -136,6 +132,10 @@ export class IsolateCache {
     this.held.invalidateByMarks(marks, now);
   }
 
+  private validityOf(source: CopySource, expiresAt: number): Copy['renewal'] {
+    return { source, expiresAt, renewedUntil: () => this.renewals.usableUntil(source) };
+  }
+
   /** A shared copy has no validity of its own: only replies to this edge make it usable. */
   private takeShared(
     key: string,
@@ -144,18 +144,14 @@ export class IsolateCache {
     purge: Viewstamp | null,
   ): Copy | undefined {
     const left = this.shared?.get(key);
-    if (left?.source.groupId !== groupId || now >= this.renewals.sharedUntil(left.source, purge))
-      return undefined;
-    const { rows, t, source } = left;
-    const renewal = {
-      expiresAt: Infinity,
-      marks: source.marks,
-      renewedUntil: () => this.renewals.sharedUntil(source, null),
-    };
+    if (left?.source.groupId !== groupId) return undefined;
+    const { rows, variant, t, source } = left;
+    if (now >= this.renewals.usableUntil(source) || this.renewals.mayPrecede(source, purge)) return undefined;
+    const renewal = this.validityOf(source, Infinity);
     const copy = {
       groupId,
       rows,
-      variant: null,
+      variant,
       bookmark: source.place,
       t,
       requestedAt: now,

@@ -92,6 +92,7 @@ export class Session {
       repliedAt: this.history.next(),
       isCopy: true,
       isRenewed: now >= usableUntil,
+      isShared: usableUntil === -Infinity,
       variant,
     });
     return true;

@@ -13,7 +13,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a fill over a live response is no change',
     file: `${R}apply/apply-fill.ts`,
-    find: 'if (affectsCachedCopies(step, point, siblings)) recordChange(step, point, marksOfKey(key));',
+    find: 'if (rows.some((row) => copyEndsAt(row, limits) > t)) return true;',
     replace: '',
   },
   {
@@ -29,16 +29,16 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     replace: 'found.until + Math.max(0, boundMs - Infinity)',
   },
   {
-    name: 'copies outlive the freshness of what they show',
+    name: 'copies outlive what they show',
     file: 'core/cache/memory/reply-cache.ts',
-    find: 'if (nowMs >= renewal.expiresAt) return nowMs < (renewal.staleUntil ?? 0);',
+    find: ' || nowMs >= renewal.expiresAt',
     replace: '',
   },
   {
-    name: 'a stale copy lasts beyond the bound',
+    name: 'a renewed copy lasts beyond the bound',
     file: 'core/cache/memory/reply-cache.ts',
-    find: 'renewal.staleUntil = until;',
-    replace: 'renewal.staleUntil = until + 5_000;',
+    find: 'nowMs < renewal.renewedUntil()',
+    replace: 'nowMs < renewal.renewedUntil() + 5_000',
   },
   {
     name: 'time is trusted across restarts',
@@ -78,8 +78,8 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a replica that boots knows of no earlier change',
-    file: `${R}state/initial-state.ts`,
-    find: 'afterT: head.changedT',
+    file: `${R}state/copies.ts`,
+    find: 'afterT: changedT',
     replace: 'afterT: 0',
   },
   {
@@ -131,15 +131,15 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     replace: 'purged.has(mark)) ?? false',
   },
   {
-    name: 'a shared copy outlives the freshness of what it shows',
-    file: `${R}client/copy-freshness.ts`,
-    find: 'endsT - 1',
-    replace: 'Infinity',
+    name: 'a stored list of changes hides that it was truncated',
+    file: `${R}state/copies.ts`,
+    find: 'afterT: stored.afterT',
+    replace: 'afterT: 0',
   },
   {
     name: 'a shared copy counts as newer than a purge that concerns it',
     file: `${R}client/copy-freshness.ts`,
-    find: 'knownT === group?.appliedT ? group.position : copy.place',
-    replace: 'this.#groups.get(groupId)?.position ?? copy.place',
+    find: 'this.#groupIfUnchanged(copy)?.position',
+    replace: 'this.#groups.get(copy.groupId)?.position',
   },
 ];

@@ -47,8 +47,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'copies of before a purge are kept after it',
     file: 'core/cache/memory/reply-cache.ts',
-    find: 'if (held.requestedAt <= this.#invalidatedAt || !mayBeUsed(held, nowMs)) return;',
-    replace: 'if (!mayBeUsed(held, nowMs)) return;',
+    find: 'if (held.requestedAt <= this.#invalidatedAt || !isWorthKeeping(held, nowMs)) return;',
+    replace: 'if (!isWorthKeeping(held, nowMs)) return;',
   },
   {
     name: 'call refused as a whole, though part of it was done',

@@ -37,6 +37,8 @@ export interface CacheHit {
     /** What the shard knows about sharing this response. */
     readonly verdict?: Verdict | undefined;
   } | null;
+  /** Set for a copy that is stale or whose proof has lapsed, and must be checked in the background (check-copy.ts). */
+  readonly check?: { readonly isInGrace: boolean };
   /** This request waited for another request's fetch. */
   readonly collapsed?: boolean;
 }

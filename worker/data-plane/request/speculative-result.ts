@@ -2,6 +2,7 @@
 // for the configuration check, so that the two take one round trip. That lookup caches nothing. Its result is used only
 // if the request, once it is routed by the checked configuration and has passed its rules, would send the same lookup
 // to the same shard.
+
 import { jsonEquals } from '../../../core/config/values/json.ts';
 import type { ShardMap } from '../../../durable-objects/interfaces/directory.ts';
 import { discard } from '../../../runtime/discard.ts';

@@ -1,10 +1,10 @@
-// An isolate's memory cache of shard replies: it serves only within the staleness bound, only fresh responses, and
+// An isolate's memory cache of shard replies: it serves only within the staleness bound, only what HTTP permits, and
 // never what the isolate itself has invalidated.
 
 import { describe, expect, it } from 'vitest';
 import { UrlStates } from '../../../../core/cache/coalescing/url-state.ts';
 import { type MemoryEntry, MemoryTier } from '../../../../core/cache/memory/memory-tier.ts';
-import { freshUntil } from '../../../../core/cache/memory/reply-cache.ts';
+import { localExpiry } from '../../../../core/cache/memory/reply-cache.ts';
 import { encodeStored } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
@@ -13,6 +13,7 @@ import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 const NOW = Date.UTC(2026, 10, 21, 12);
 const BOUND_MS = 5_000;
+const source = { groupId: 'g', place: { view: 0, op: 1 }, appliedT: 1, boundMs: BOUND_MS };
 
 function held(
   response: Fields,
@@ -80,8 +81,8 @@ describe('the memory of an isolate', () => {
   it('serves beyond the bound while its group reports no change and the response is fresh', () => {
     const tier = new MemoryTier(100_000, new UrlStates());
     let renewedUntil = 0;
-    const expiresAt = freshUntil(NOW, 60_000);
-    const renewal = { renewedUntil: () => renewedUntil, expiresAt };
+    const expiresAt = localExpiry(NOW, 60_000);
+    const renewal = { renewedUntil: () => renewedUntil, expiresAt, source };
     tier.store('k', { ...held([HOUR]), renewal }, NOW);
     expect(find(tier, NOW + BOUND_MS)).toBeNull();
     renewedUntil = NOW + 100_000;
@@ -99,9 +100,9 @@ describe('the memory of an isolate', () => {
     expect(tier.bytes).toBe(0);
   });
 
-  it('leaves all responses except fresh ones to the shard', () => {
+  it('leaves responses that need validation to the shard', () => {
     const tier = new MemoryTier(100_000, new UrlStates());
-    tier.store('k', held([['cache-control', 'max-age=2, stale-while-revalidate=60']]), NOW);
+    tier.store('k', held([['cache-control', 'max-age=2']]), NOW);
     expect(find(tier, NOW + 1_999)).not.toBeNull();
     expect(find(tier, NOW + 2_000)).toBeNull();
     expect(find(tier, NOW, get(['cache-control', 'no-cache']))).toBeNull();
@@ -195,7 +196,7 @@ describe('the memory of an isolate', () => {
     const tier = new MemoryTier(100_000, new UrlStates());
     const marked = (...marks: number[]) => ({
       ...held([HOUR]),
-      renewal: { expiresAt: 0, renewedUntil: () => 0, marks },
+      renewal: { expiresAt: 0, renewedUntil: () => 0, source: { ...source, marks } },
     });
     tier.store('covered', marked(1, 2), NOW);
     tier.store('spared', marked(1, 3), NOW);
@@ -217,42 +218,22 @@ describe('a copy within stale-while-revalidate', () => {
   const STALE_AT = NOW + 60_000;
   function tierWith(renewedUntil: () => number) {
     const tier = new MemoryTier(100_000, new UrlStates());
-    const renewal = { renewedUntil, expiresAt: STALE_AT, staleUntil: 0 };
+    const renewal = { renewedUntil, expiresAt: Infinity, source };
     tier.store('k', { ...held([['cache-control', 'max-age=60, stale-while-revalidate=600']]), renewal }, NOW);
-    expect(find(tier, STALE_AT - 1)).not.toBeNull();
-    const serves = (afterMs: number, request = get()) =>
-      tier.findStale('k', request, STALE_AT + afterMs, DEFAULT_CACHE_POLICY) !== null;
-    return { tier, serves };
+    return { tier, serves: (afterMs: number) => find(tier, STALE_AT + afterMs) !== null };
   }
 
-  it('serves all but one request a second, and the first after a refresh', () => {
-    const { tier, serves } = tierWith(() => STALE_AT + 4_000);
-    expect([0, 0, 999, 1_000, 1_001].map((ms) => serves(ms))).toEqual([false, true, true, false, true]);
-    for (const key of ['k', 'forgotten']) tier.refreshEnded(key);
-    expect([serves(1_002), serves(1_002)]).toEqual([false, true]);
-  });
-
-  it('does not count on a request that cannot refresh it', () => {
-    const { serves } = tierWith(() => STALE_AT + 4_000);
-    const unable = [{ ...get(), method: 'HEAD' }, get(['range', 'bytes=0-1'])];
-    expect([...unable, get(), get()].map((request) => serves(0, request))).toEqual([
-      false,
-      false,
-      false,
-      true,
-    ]);
-  });
-
-  it('is not renewed by a reply that arrives after it went stale', () => {
+  it('is served while replies renew it, until its window ends', () => {
     let until = STALE_AT + 500;
     const { serves } = tierWith(() => until);
-    until += 60_000;
-    expect([0, 499, 500].map((ms) => serves(ms))).toEqual([false, true, false]);
+    expect([0, 499, 500].map(serves)).toEqual([true, true, false]);
+    until = Infinity;
+    expect([500, 599_999, 600_000].map(serves)).toEqual([true, true, false]);
   });
 
   it('is gone with a purge through this isolate', () => {
     const { tier, serves } = tierWith(() => STALE_AT + 4_000);
-    expect([serves(0), serves(0)]).toEqual([false, true]);
+    expect(serves(0)).toBe(true);
     tier.invalidate('k', STALE_AT);
     expect(serves(0)).toBe(false);
   });

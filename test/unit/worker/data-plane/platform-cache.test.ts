@@ -117,7 +117,7 @@ describe('PlatformCache', () => {
   it('finds the copy that was left', async () => {
     const { cache } = inMemory();
     expect(await cache.find(A)).toBeNull();
-    await cache.keep(A, copy);
+    await cache.keep(A, copy, 60);
     expect(await cache.find(A)).toEqual(copy);
     expect(await cache.find(B)).toBeNull();
   });
@@ -128,7 +128,7 @@ describe('PlatformCache', () => {
     ['http://[2001:db8::1]:8080/', 'https://[2001:db8::1]'],
   ])('names the copy of %s under its own host and the control plane’s path', async (url, origin) => {
     const { cache, entries } = inMemory('/ops');
-    await cache.keep(httpEntryKey(url), copy);
+    await cache.keep(httpEntryKey(url), copy, 60);
     const [name = ''] = entries.keys();
     expect(name.slice(0, -64)).toBe(`${origin}/ops/copies/`);
     expect(name.slice(-64)).toMatch(/^[0-9a-f]{64}$/);
@@ -139,11 +139,11 @@ describe('PlatformCache', () => {
     const large = { ...copy, body: new Uint8Array(300_000) };
     const taken = budget.open();
     taken.resize(BUFFER_BYTES_MAX, true);
-    await cache.keep(A, large);
-    await cache.keep(B, copy);
+    await cache.keep(A, large, 60);
+    await cache.keep(B, copy, 60);
     expect([calls, await cache.find(B)]).toEqual([['put', 'match'], copy]);
     taken.resize(0);
-    await cache.keep(A, large);
+    await cache.keep(A, large, 60);
     expect((await cache.find(A))?.body).toHaveLength(300_000);
     expect(budget.reservedBytes).toBe(0);
     taken.resize(BUFFER_BYTES_MAX, true);
@@ -153,8 +153,8 @@ describe('PlatformCache', () => {
   it('keeps the names of chunks in a form that older releases take for another key', async () => {
     const { cache, entries } = inMemory();
     const chunked = { ...copy, body: { type: 'chunks', hashes: ['a', 'b'], bytes: 1_048_577 } } as const;
-    await cache.keep(A, chunked);
-    await cache.keep(B, copy);
+    await cache.keep(A, chunked, 60);
+    await cache.keep(B, copy, 60);
     expect(await cache.find(A)).toEqual(chunked);
     const keyOf = async (entry: Response) =>
       JSON.parse(/\{"\w+":.*\}/s.exec(await entry.text())?.[0] ?? '').key;
@@ -163,10 +163,10 @@ describe('PlatformCache', () => {
 
   it('ignores a copy that lacks bytes, or names of chunks', async () => {
     const { cache, entries } = inMemory();
-    await cache.keep(A, copy);
+    await cache.keep(A, copy, 60);
     for (const [name, entry] of entries)
       entries.set(name, new Response((await entry.arrayBuffer()).slice(0, -1)));
-    await cache.keep(B, { ...copy, body: { type: 'chunks', hashes: ['a'], bytes: 1_048_577 } });
+    await cache.keep(B, { ...copy, body: { type: 'chunks', hashes: ['a'], bytes: 1_048_577 } }, 60);
     expect([await cache.find(A), await cache.find(B)]).toEqual([null, null]);
   });
 
@@ -198,13 +198,13 @@ describe('PlatformCache', () => {
   it('finds nothing for a host that cannot be in a URL', async () => {
     const { cache, calls } = inMemory();
     const odd = httpEntryKey('http://1.2.3.999/');
-    await cache.keep(odd, copy);
+    await cache.keep(odd, copy, 60);
     expect([await cache.find(odd), calls, cache.isAvailable]).toEqual([null, [], true]);
   });
 
   it('is queried once for concurrent requests, and stores one copy', async () => {
     const { cache, calls } = inMemory();
-    await Promise.all(Array.from({ length: 100 }, () => cache.keep(A, copy)));
+    await Promise.all(Array.from({ length: 100 }, () => cache.keep(A, copy, 60)));
     expect(calls).toEqual(['put']);
     const found = await Promise.all(Array.from({ length: 200 }, () => cache.find(A)));
     expect(found.every((one) => one?.groupId === 'g')).toBe(true);
@@ -215,8 +215,8 @@ describe('PlatformCache', () => {
 
   it('ignores copies of another key, or written by other code', async () => {
     const { cache, entries } = inMemory();
-    await cache.keep(A, copy);
-    await cache.keep(B, copy);
+    await cache.keep(A, copy, 60);
+    await cache.keep(B, copy, 60);
     const [a = '', b = ''] = [...entries.keys()];
     entries.set(a, entries.get(b) ?? new Response());
     expect(await cache.find(A)).toBeNull();
@@ -228,7 +228,7 @@ describe('PlatformCache', () => {
   });
 
   it.each(['open', 'match'] as const)(
-    'is not queried again if there is no such cache (%s throws)',
+    'is queried ever more rarely if there is no such cache (%s throws)',
     async (what) => {
       let calls = 0;
       const none = (): Promise<never> => {
@@ -236,12 +236,25 @@ describe('PlatformCache', () => {
         return Promise.reject(new Error('No Cache was configured'));
       };
       const open = what === 'open' ? none : async () => ({ match: none, put: none });
-      const cache = new PlatformCache({ open, now: () => 0, prefix: '', reserve: () => null });
-      expect(await cache.find(A)).toBeNull();
-      await cache.keep(A, copy);
-      expect([await cache.find(A), calls, cache.isAvailable]).toEqual([null, 1, false]);
+      let nowMs = 0;
+      const cache = new PlatformCache({ open, now: () => nowMs, prefix: '', reserve: () => null });
+      for (; nowMs < 100_000; nowMs += 500) expect(await cache.findChunk(A, 'h')).toBeNull();
+      expect([calls, cache.isAvailable]).toEqual([7, false]);
     },
   );
+
+  it('stays in use after its first call has failed', async () => {
+    let kept: Response | undefined;
+    const cache = over({
+      match: async () => kept ?? Promise.reject(new Error('internal error')),
+      async put(_, response) {
+        kept = response;
+      },
+    });
+    expect(await cache.find(A)).toBeNull();
+    await cache.keep(A, copy, 60);
+    expect(await cache.find(A)).toEqual(copy);
+  });
 
   it('is not awaited if it hangs', async () => {
     const hanging = { match: () => new Promise<never>(() => {}), put: async () => {} };

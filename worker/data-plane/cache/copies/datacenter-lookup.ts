@@ -4,22 +4,20 @@
 // queried.
 
 import { varyNamesOf } from '../../../../core/cache/coalescing/flight-id.ts';
-import type { ValidityExtension } from '../../../../core/cache/memory/reply-cache.ts';
+import { mayBeUsed, type ValidityExtension } from '../../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import { selectStored } from '../../../../core/cache/serving/select-stored.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { type SelectingFields, selectingFields } from '../../../../core/http/caching/vary.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
-import type { SharedSource } from '../../../../core/replication/client/copy-freshness.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
-import type { Edge } from '../../../isolate/edge.ts';
 import type { PlatformCopy } from '../../../isolate/platform-cache.ts';
-import type { Lookup } from '../../../shards/cache-client.ts';
 import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { stageState } from '../../request/stage-state.ts';
 import type { CacheHit, KeyedLookup } from '../cache-result.ts';
-import { canServeCachedBody, heldBytesMax, hitOfCopy } from './large-copies.ts';
+import { graceCheckOf, graceMsOf, keepSecondsOf, lifetimeEndOf, serveCopy, validityOf } from './copy-rule.ts';
+import { heldBytesMax } from './large-copies.ts';
 
 /** The name of the entry for a request's variant, if another variant has that of its key. */
 const ownEntries = stageState<string>();
@@ -40,8 +38,13 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   const sentAt = edge.now();
   const { groupId } = groupOfKey(snapshot.shardMap, key);
   // Without recent contact with the shard no copy could be used, so the lookup is skipped.
-  if (!edge.copyFreshness.mayShare(groupId, sentAt) || edge.shards.cache.isBehindPurge(snapshot.shardMap))
+  if (
+    !edge.copyFreshness.mayShare(groupId, sentAt - graceMsOf(ctx)) ||
+    edge.shards.cache.isBehindPurge(snapshot.shardMap)
+  )
     return null;
+  // Other isolates' copies lack a purge that the shard has yet to confirm.
+  if (edge.invalidations.has(key)) return null;
   let copy = await edge.platformCache.find(key);
   // The first variant has the key's entry, and shows by which headers the others are named.
   if (copy !== null && selectStored([copy.stored], { fields, keyParts }) === null) {
@@ -51,54 +54,56 @@ export async function lookUpInDatacenter(ctx: RequestContext, keyed: KeyedLookup
   }
   const nowMs = edge.now();
   if (copy === null || copy.groupId !== groupId) return null;
-  const { stored, body, ...source } = copy;
-  const usableUntil = edge.copyFreshness.sharedUntil(source, edge.shards.cache.lastPurgeIn(groupId));
-  if (nowMs >= usableUntil || !canServeCachedBody(ctx, keyed, body)) return null;
+  const { stored, body, deployment, ...source } = copy;
+  if (deployment !== snapshot.deployment) return null;
+  if (edge.copyFreshness.mayPrecede(source, edge.shards.cache.lastPurgeIn(groupId))) return null;
+  const renewal = validityOf(edge, source, lifetimeEndOf(ctx, stored));
+  const held = { stored, body, requestedAt: sentAt, usableUntil: Number.NEGATIVE_INFINITY, renewal };
+  if (!mayBeUsed(held, nowMs, graceCheckOf(ctx, key))) return null;
   const { decision } = decideReuse(
     { method: request.method, fields, keyParts, isAlias, fallback: ctx.currentFallbackPool() },
     [stored],
     nowMs,
     policy,
   );
-  if (decision.type !== 'hit' || decision.refresh) return null;
-  const renewal = memoryValidityOf(edge, source, stored.freshUntilAt);
+  const hit =
+    decision.type === 'hit' ? serveCopy(ctx, keyed, { held, ttlSeconds: decision.ttlSeconds }, nowMs) : null;
   const { l1 } = snapshot.config;
-  if (!(body instanceof Uint8Array) || body.byteLength <= heldBytesMax(l1))
-    edge.memory(l1.bytesMax).store(key, { stored, body, requestedAt: sentAt, usableUntil, renewal }, nowMs);
-  return hitOfCopy(copy, decision.ttlSeconds);
+  if (hit !== null && (!(body instanceof Uint8Array) || body.byteLength <= heldBytesMax(l1)))
+    edge.memory(l1.bytesMax).store(key, held, nowMs);
+  return hit;
 }
 
-/**
- * How long the copy stays usable in memory. Purges are ignored here: a later one through this isolate evicts the copy.
- */
-function memoryValidityOf(
-  { copyFreshness }: Edge,
-  source: SharedSource,
-  expiresAt: number,
-): ValidityExtension {
-  return {
-    expiresAt,
-    staleUntil: 0,
-    groupId: source.groupId,
-    marks: source.marks,
-    renewedUntil: () => copyFreshness.sharedUntil(source, null),
-  };
-}
-
-/** Stores a copy of what a bounded read of the shard returned. */
-export function storeInDatacenter(
-  { edge, executionCtx, state, fields }: RequestContext,
+/** Drops a copy that the shard has replaced with a response of which there is no copy. */
+export async function dropCopy(
+  { edge, snapshot, fields }: RequestContext,
   key: string,
-  { groupId, bookmark, copy }: Lookup,
+  stored: StoredResponse,
+): Promise<void> {
+  const { platformCache } = edge;
+  if (platformCache.isAvailable)
+    await Promise.all(
+      ['', entryNameOf(stored, stored.keyParts, fields)].map((name) => platformCache.drop(key, name)),
+    );
+  edge.memory(snapshot.config.l1.bytesMax).delete(key);
+}
+
+export function storeInDatacenter(
+  ctx: RequestContext,
+  key: string,
   { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,
+  { source, expiresAt }: ValidityExtension,
 ): void {
-  if (copy === undefined || !edge.platformCache.isAvailable) return;
-  const { appliedT, boundMs, marks, endsT } = copy;
-  const entry = { stored, body, groupId, place: bookmark, appliedT, boundMs, marks, endsT };
-  executionCtx.waitUntil(edge.platformCache.keep(key, entry, ownEntries.get(state)));
+  const { edge, snapshot, executionCtx, state, fields } = ctx;
+  if (!edge.platformCache.isAvailable || expiresAt <= edge.now()) return;
+  const entry = { stored, body, ...source, deployment: snapshot.deployment };
+  const seconds = keepSecondsOf(ctx, stored, expiresAt);
+  executionCtx.waitUntil(edge.platformCache.keep(key, entry, seconds, ownEntries.get(state)));
   // Another variant may be taking the key's entry at the same moment, while neighbors wait for this one.
   if (stored.vary.length > 0 && !ownEntries.get(state) && edge.urls.peek(key)?.hasWaiters(edge.now()))
-    executionCtx.waitUntil(edge.platformCache.keep(key, entry, entryNameOf(stored, stored.keyParts, fields)));
+    executionCtx.waitUntil(
+      edge.platformCache.keep(key, entry, seconds, entryNameOf(stored, stored.keyParts, fields)),
+    );
 }
 
 /** The names in the Vary of a response that other isolates of the data center probably miss at the same moment. */

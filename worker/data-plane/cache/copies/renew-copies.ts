@@ -84,7 +84,7 @@ const nameOf = (groupId: string): string => `renewal ${groupId}`;
  * is quiesced, or has one replica, sends no heartbeats and serves bounded reads from an ever older state, so its primary
  * must confirm.
  */
-async function callShard(
+export async function callShard(
   ctx: RequestContext,
   groupId: string,
   key: string,

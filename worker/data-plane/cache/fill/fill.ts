@@ -39,7 +39,7 @@ import type { CacheForward, CacheResult, PartialEntry } from '../cache-result.ts
 import { holdsLease, keepReporting, releaseLease, reportProgress } from '../coalescing/lease.ts';
 import { endFetch, knownVerdict, recordVerdict, shareResponse } from '../coalescing/outcome.ts';
 import { type BodyWatcher, sight } from '../coalescing/sighting.ts';
-import { cacheFillInMemory } from '../copies/memory-lookup.ts';
+import { keepCopyOfFill } from '../copies/memory-lookup.ts';
 import { exchangeOf } from '../exchange.ts';
 import type { PurgingFill } from '../shard/purge-keys.ts';
 import { abandonFill, cachedOf } from './superseded.ts';
@@ -352,6 +352,6 @@ async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Pr
   const outcome = await edge.shards.cache
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
-  cacheFillInMemory(ctx, { key, tags, isWatched }, { stored, body }, outcome, sentAt);
+  keepCopyOfFill(ctx, { key, tags, isWatched }, { stored, body }, outcome, sentAt);
   if (plan.hasNews) releaseLease(ctx, plan);
 }

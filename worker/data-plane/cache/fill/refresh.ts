@@ -19,6 +19,7 @@ import { speculativeLookups } from '../../request/speculative-result.ts';
 import {
   type CacheForward,
   type CacheHit,
+  type CacheResult,
   discardBodies,
   type Miss,
   type StaleEntry,
@@ -42,7 +43,11 @@ export function refreshInBackground(ctx: RequestContext, hit: CacheHit): void {
 
 async function leaseAndRefresh(ctx: RequestContext, options: LookupOptions): Promise<void> {
   const lookup = await sendLookup(ctx, { ...options, wantLease: true });
-  const result = toCacheResult(lookup, options.key);
+  refreshBy(ctx, toCacheResult(lookup, options.key));
+}
+
+/** Acts on the result of a lookup that was sent after the client got its stale response. */
+export function refreshBy(ctx: RequestContext, result: CacheResult): void {
   if (result.type === 'hit') {
     refreshUnderLease(ctx, result);
     discard(result.body instanceof ReadableStream ? result.body : null);
@@ -73,7 +78,7 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
     part: null,
     offered: [],
   };
-  const { edge, snapshot, credentials, route } = ctx;
+  const { edge, credentials, route } = ctx;
   // What was stored for clients with cookies is refreshed as it was filled, by comparison (forward/without-cookies.ts).
   const isCompared = stored.digest !== undefined && route.cache.sessionCookies !== undefined;
   if (isCompared && refresh.verdict)
@@ -86,8 +91,7 @@ function refreshUnderLease(ctx: RequestContext, hit: CacheHit): void {
     const stale = canRevalidate && !hasBody ? await readAgain(ctx.forCache(), stored) : cached.stale;
     await fetchForCache(background, { ...cached, stale });
   };
-  const ended = () => edge.memory(snapshot.config.l1.bytesMax).refreshEnded(cached.key);
-  ctx.executionCtx.waitUntil(run().finally(stopRenewing).finally(ended));
+  ctx.executionCtx.waitUntil(run().finally(stopRenewing));
 }
 
 /** A 304 is useless without the body. Returns null if the shard does not send the same response again. */

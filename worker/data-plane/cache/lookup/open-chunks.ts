@@ -10,6 +10,7 @@ import { holdMemory } from '../../../../runtime/hold-memory.ts';
 import { WRITE_BYTES_MAX } from '../../bodies/download.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { CacheHit, KeyedLookup } from '../cache-result.ts';
+import { keepSecondsOf } from '../copies/copy-rule.ts';
 import { type ChunkSources, type ChunksEnd, readChunks } from './read-chunks.ts';
 
 /**
@@ -35,7 +36,7 @@ export async function openChunks(
   const memory = edge.loans.reserveForChunks(CHUNK_BYTES);
   if (memory === null) return null;
   const span = needed.type === 'range' ? needed.range : { first: 0, last: chunks.bytes - 1 };
-  const pieces = readChunks(chunks, span, chunkSourcesOf(ctx, keyed, chunks));
+  const pieces = readChunks(chunks, span, chunkSourcesOf(ctx, keyed, chunks, keepSecondsOf(ctx, hit.stored)));
   const next = async (): Promise<Piece> => {
     const { value } = await pieces.next();
     if (value === 'gone') failedAt.set(chunks, edge.now());
@@ -77,11 +78,13 @@ function chunkSourcesOf(
   ctx: RequestContext,
   { key, keyParts, policy }: KeyedLookup,
   body: ChunkedBody,
+  keepSeconds: number,
 ): ChunkSources {
   const { edge, snapshot, executionCtx } = ctx;
   return {
     find: (hash) => edge.platformCache.findChunk(key, hash),
-    keep: (hash, bytes) => executionCtx.waitUntil(edge.platformCache.keepChunk(key, hash, bytes)),
+    keep: (hash, bytes) =>
+      executionCtx.waitUntil(edge.platformCache.keepChunk(key, hash, bytes, keepSeconds)),
     async fromShard(span) {
       const query = {
         key,

@@ -4,7 +4,6 @@ import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { speculativeLookups } from '../../request/speculative-result.ts';
 import type { CacheHit, CacheResult, KeyedLookup } from '../cache-result.ts';
-import { staleWhileOtherRevalidates } from '../coalescing/stale-turns.ts';
 import { lookUpInDatacenter, usesDatacenter } from '../copies/datacenter-lookup.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
 import { adoptRenewal } from '../copies/renew-copies.ts';
@@ -46,5 +45,5 @@ async function lookUpAmongNeighbors(ctx: RequestContext, keyed: KeyedLookup): Pr
     const renewed = lookUpInMemory(ctx, keyed, edge.now());
     if (renewed !== null) return renewed;
   }
-  return (await lookUpInDatacenter(ctx, keyed)) ?? staleWhileOtherRevalidates(ctx, keyed);
+  return lookUpInDatacenter(ctx, keyed);
 }

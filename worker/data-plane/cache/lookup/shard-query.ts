@@ -20,7 +20,7 @@ import { lookupSignature, speculativeLookups } from '../../request/speculative-r
 import type { CacheForward, CacheResult, KeyedLookup } from '../cache-result.ts';
 import { knownVerdict } from '../coalescing/outcome.ts';
 import { withBodyInMemory } from '../copies/large-copies.ts';
-import { cacheHitInMemory } from '../copies/memory-lookup.ts';
+import { keepCopyOfHit } from '../copies/memory-lookup.ts';
 import { recordShardContact } from '../copies/renew-copies.ts';
 import { admissionOptionsOf } from '../shard/admission-options.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
@@ -43,6 +43,8 @@ export class ShardQuery {
   isBypassed: boolean;
   /** Set once the request waits. A reload may share a validation that is sent later than this. */
   validatedAfter: number | undefined;
+  /** The last hit has replaced any older copy. */
+  hasKeptCopy = false;
   /** Identifies the request across repeated lookups. */
   readonly #asker: string;
 
@@ -118,7 +120,7 @@ export class ShardQuery {
     const hit =
       result.body instanceof ReadableStream ? await withBodyInMemory(ctx, key, lookup, result) : result;
     if (hit === null) return this.#bypass();
-    cacheHitInMemory(ctx, key, lookup, hit, sentAt);
+    this.hasKeptCopy = keepCopyOfHit(ctx, key, lookup, hit, sentAt);
     return hit;
   }
 

@@ -11,6 +11,7 @@ import { isOnCloudflare } from '../../../../runtime/on-cloudflare.ts';
 import { within } from '../../../../runtime/waiting.ts';
 import { hasBody, type RequestContext } from '../../request/request-context.ts';
 import type { CacheResult, KeyedLookup } from '../cache-result.ts';
+import { graceHits } from '../copies/copy-rule.ts';
 import { usesDatacenter } from '../copies/datacenter-lookup.ts';
 import { keepWarm } from '../copies/keep-warm.ts';
 import { heldBytesMax } from '../copies/large-copies.ts';
@@ -35,7 +36,7 @@ export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheR
   // Outside Cloudflare the objects are on the same machine.
   if (ctx.snapshot.config.staleness.keepWarm && usesCopies && isOnCloudflare(ctx.request))
     keepWarm(ctx, keyed.key);
-  const memoryHit = usesCopies ? lookUpInMemory(ctx, keyed, ctx.startedAt, true) : null;
+  const memoryHit = usesCopies ? (graceHits.get(state) ?? lookUpInMemory(ctx, keyed, ctx.startedAt)) : null;
   if (memoryHit === null || memoryHit.chunks !== undefined)
     return finishLookup(ctx, withBody(ctx, keyed, memoryHit ?? lookUpInShard(ctx, keyed)));
   state.cache = 'hit';

@@ -1,9 +1,8 @@
 // Which cached copies survive which changes: an edge's renewals, fed by the replies of a real replica.
 import { describe, expect, it } from 'vitest';
-import { CopyFreshness, type SharedSource } from '../../../../../core/replication/client/copy-freshness.ts';
+import { CopyFreshness, type CopySource } from '../../../../../core/replication/client/copy-freshness.ts';
 import { marksOfCopy, marksOfPurge } from '../../../../../core/replication/state/change-marks.ts';
 import type { PurgeSelector } from '../../../../../core/replication/state/commands.ts';
-import { copyEndsAt } from '../../../../../core/replication/state/copies.ts';
 import { httpEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { fill, Solo } from '../../../../support/solo.ts';
 
@@ -34,14 +33,12 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
   const { rows, appliedT, boundMs, bookmark: position } = read(KEY, 0);
   const [row] = rows;
   if (row === undefined) throw new Error('Nothing is stored');
-  const endsT = copyEndsAt(row, { freshMsOf });
-  const copy: SharedSource = {
+  const copy: CopySource = {
     groupId: 'g',
     appliedT,
     boundMs,
     place: position,
     marks: marksOfCopy(row),
-    endsT,
   };
   receive();
   return {
@@ -51,13 +48,10 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
     receive,
     store,
     purge: (selector: PurgeSelector, soft = false) => solo.command({ type: 'purge', selector, soft }),
-    /** Whether the last reply has renewed it: as the edge's own copy, and as a shared one. */
-    lasts: (one = copy) => [renewals.usableUntil(one) === until, renewals.sharedUntil(one, null) === until],
+    /** Whether the last reply has renewed it. */
+    lasts: (one = copy) => renewals.usableUntil(one) === until,
   };
 }
-
-const BOTH = [true, true];
-const NEITHER = [false, false];
 
 describe('a copy', () => {
   it.each<[PurgeSelector, boolean]>([
@@ -77,7 +71,7 @@ describe('a copy', () => {
       const { purge, receive, lasts } = setUp();
       purge(selector, soft);
       receive();
-      expect(lasts()).toEqual([isSpared, isSpared]);
+      expect(lasts()).toEqual(isSpared);
     }
   });
 
@@ -85,41 +79,42 @@ describe('a copy', () => {
     const { purge, receive, lasts, copy } = setUp({ tags: Array.from({ length: 129 }, (_, i) => `t${i}`) });
     purge(url(OTHER));
     receive();
-    expect([lasts(), copy.marks?.length]).toEqual([BOTH, 5]);
+    expect([lasts(), copy.marks?.length]).toEqual([true, 5]);
     purge({ type: 'tag', tag: 't128' });
     receive();
-    expect(lasts()).toEqual(NEITHER);
+    expect(lasts()).toEqual(false);
   });
 
   it('outlasts any number of changes that the edge learns of, each once', () => {
     const { purge, receive, lasts } = setUp();
     for (let i = 0; i < 20; i++) {
-      for (let n = 0; n < 3; n++) purge(url(OTHER));
+      for (let n = 0; n < 3; n++) purge(url(`${OTHER}/${i}/${n}`));
       expect([receive().changes?.list.length, receive().changes]).toEqual([3, undefined]);
     }
-    expect(lasts()).toEqual(BOTH);
+    expect(lasts()).toEqual(true);
   });
 
   it.each<[string, (world: ReturnType<typeof setUp>) => unknown]>([
-    ['the replica has had too many since', ({ purge }) => [1, 2, 3, 4].map(() => purge(url(OTHER)))],
-    ['the replica has restarted', ({ solo }) => solo.boot()],
+    ['the replica has had too many since', ({ purge }) => [1, 2, 3, 4].map((n) => purge(url(OTHER + n)))],
     ['an older release replies', ({ receive }) => receive(true)],
   ])('is invalidated if the edge misses a change because %s', (_, miss) => {
     const world = setUp();
     world.purge(url(OTHER));
     miss(world);
     world.receive();
-    expect(world.lasts()).toEqual(NEITHER);
+    expect(world.lasts()).toEqual(false);
   });
 
-  it('outlasts a restart of the replica after a change that the edge has seen', () => {
-    const { solo, purge, receive, lasts } = setUp();
-    purge(url(OTHER));
-    receive();
+  it.each([
+    [OTHER, true],
+    [KEY, false],
+  ])('outlasts an unseen purge of %s, a busy form and a restart of the replica: %s', (key, isSpared) => {
+    const { solo, store, purge, receive, lasts } = setUp();
+    store(`${KEY}0`);
+    purge(url(key));
+    for (let n = 0; n < 10; n++) purge(url(`${OTHER}/form`));
     solo.boot();
-    purge(url(OTHER));
-    receive();
-    expect(lasts()).toEqual(BOTH);
+    expect([receive().changes?.afterT, lasts()]).toEqual([0, isSpared]);
   });
 
   it('is invalidated once the edge has forgotten a change', () => {
@@ -128,21 +123,21 @@ describe('a copy', () => {
       purge(url(key));
       receive();
     }
-    expect(lasts()).toEqual(NEITHER);
+    expect(lasts()).toEqual(false);
   });
 
   it('that an older release has read is invalidated by any change', () => {
     const { purge, receive, lasts, copy } = setUp();
-    const older = { ...copy, marks: undefined, endsT: undefined };
-    expect(lasts(older)).toEqual(BOTH);
+    const older = { ...copy, marks: undefined };
+    expect(lasts(older)).toEqual(true);
     purge(url(OTHER));
     receive();
-    expect(lasts(older)).toEqual(NEITHER);
+    expect(lasts(older)).toEqual(false);
   });
 
   it('is invalidated by a change that a rolled-back storage has logged among the known ones', () => {
     const renewals = new CopyFreshness();
-    const copy = { groupId: 'g', appliedT: 80, boundMs: 5, marks: [7] };
+    const copy = { groupId: 'g', place: { view: 0, op: 1 }, appliedT: 80, boundMs: 5, marks: [7] };
     const position = { view: 0, op: 1 };
     const changes = { afterT: 70, list: [[100, 1]] } as const;
     renewals.recordRead('g', { appliedT: 100, changedT: 100, boundMs: 5, changes }, position, 1_000);
@@ -153,14 +148,14 @@ describe('a copy', () => {
 });
 
 describe('a shared copy', () => {
-  it('outlasts other fills, but not the time from which it may be replaced unnoticed', () => {
+  it('outlasts other fills, and its own refresh once it is stale', () => {
     const { solo, store, receive, lasts } = setUp();
     store(OTHER);
     receive();
-    expect(lasts()[1]).toBe(true);
+    expect(lasts()).toBe(true);
     solo.now += FRESH_MS + 1_000;
     store(KEY);
-    expect([receive().changes, lasts()[1]]).toEqual([undefined, false]);
+    expect([receive().changes, lasts()]).toEqual([undefined, true]);
   });
 
   it.each([
@@ -170,9 +165,9 @@ describe('a shared copy', () => {
     const { solo, purge, receive, renewals, copy } = setUp();
     purge(url(key));
     const { bookmark } = solo.read(key);
-    expect(renewals.sharedUntil(copy, bookmark)).toBe(Number.NEGATIVE_INFINITY);
+    expect(renewals.mayPrecede(copy, bookmark)).toBe(true);
     receive();
-    expect(renewals.sharedUntil(copy, bookmark) > 0).toBe(isUsed);
+    expect(renewals.mayPrecede(copy, bookmark)).toBe(!isUsed);
   });
 });
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { GroupFreshness } from '../../../../../core/replication/client/group-freshness.ts';
 import type { ClientReply } from '../../../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
-import { copyEndsAt } from '../../../../../core/replication/state/copies.ts';
+import { copyEndsAt, restoreChanges } from '../../../../../core/replication/state/copies.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { fill, put, Solo } from '../../../../support/solo.ts';
 
@@ -73,14 +73,30 @@ describe('copies may be wrong', () => {
     expect(changes(solo, () => refill(solo, 'c 1000'))).toBe(false);
   });
 
-  it('copies may be wrong after any fill that replaced a response of another instance, since time may have jumped', () => {
+  it.each([
+    ['the same tags', {}, false],
+    ['fewer tags', { tags: [] }, false],
+    ['a new tag', { tags: ['red', 'blue'] }, true],
+    ['another variant', { variant: 'de' }, true],
+    ['an entry that withdraws it', { ttlMs: 1 }, true],
+  ])('after hibernation, refreshing a stale response with %s (%j) is a change: %s', (_, more, isChange) => {
     const solo = group();
-    refill(solo, 'a 1000');
-    solo.now += 3_600_000;
+    const store = (other = {}) =>
+      solo.command(
+        fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY), { tags: ['red'], ttlMs: 60_000, ...other }),
+      );
+    store();
+    solo.now += 20_000;
     solo.boot();
-    expect(changes(solo, () => refill(solo, 'b 1000'))).toBe(true);
-    solo.now += 1_000;
-    expect(changes(solo, () => refill(solo, 'c 1000'))).toBe(false);
+    expect(changes(solo, () => store(more))).toBe(isChange);
+  });
+
+  it('a stored list of changes is dropped if an earlier release has applied more', () => {
+    const stored = { afterT: 1, list: [[5, 7]] } as const;
+    expect([5, 6].map((changedT) => restoreChanges(stored, changedT))).toEqual([
+      stored,
+      { afterT: 6, list: [] },
+    ]);
   });
 
   it.each([

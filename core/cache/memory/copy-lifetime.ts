@@ -1,0 +1,33 @@
+// How long a copy of a response is kept, in an isolate's memory and in its data center's cache.
+import type { Route } from '../../config/schema/schema.ts';
+import type { ReusePolicy } from '../policy.ts';
+import type { StoredResponse } from '../stored-response.ts';
+import { STALE_KEEP_MS_MAX } from '../storing/storable.ts';
+
+/** A purge makes a copy in a data center unusable, but does not erase it. So what is not public stays only this long. */
+const PROTECTED_SECONDS = 60;
+
+/** How long after its TTL a response may be served while it is refreshed. */
+export function staleWindowMs(
+  stored: StoredResponse,
+  policy: Pick<ReusePolicy, 'staleWhileRevalidateSeconds'>,
+): number {
+  const seconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
+  return stored.neverStale ? 0 : Math.min(1_000 * seconds, STALE_KEEP_MS_MAX);
+}
+
+/** True if only some clients may take or pass the route. */
+export function isProtected({ allow, basicAuth, forwardAuth, match }: Route): boolean {
+  return (allow ?? basicAuth ?? forwardAuth ?? match.clients ?? match.headers ?? match.cookies) !== undefined;
+}
+
+/** The `max-age` of a data center's copy that has `leftMs` to live. `routes` are all whose rules the request has passed. */
+export function datacenterSeconds(stored: StoredResponse, routes: readonly Route[], leftMs: number): number {
+  const seconds = Math.ceil(leftMs / 1_000);
+  return routes.some(isProtected) || isPerUser(stored) ? Math.min(seconds, PROTECTED_SECONDS) : seconds;
+}
+
+function isPerUser({ vary, keyParts, credentialsHash }: StoredResponse): boolean {
+  const isByCookie = [...vary, ...keyParts].some(([name, value]) => value && name.startsWith('cookie'));
+  return isByCookie || credentialsHash !== undefined;
+}

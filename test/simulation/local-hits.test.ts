@@ -1,0 +1,203 @@
+// Which requests a distant data center serves by itself, and which wait: the real edge in the world lab.
+// @module-tag slow
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import type { Bundle } from '../../local/bundle/build-bundle.ts';
+import { repository } from '../../local/support/repository.ts';
+import { WORLDWIDE_RECIPE } from '../../tools/bench/world/new-project.ts';
+import { startMeter, TOKEN } from '../../tools/cost/measure/testbed.ts';
+import { CACHE_MS } from '../../tools/cost/meter/geography.ts';
+import type { WorldResult, WorldRun, WorldTarget } from '../../tools/cost/meter/world-protocol.ts';
+import { bundleWorld } from './purges/edge-mutants.ts';
+import { purgeOf } from './purges/purge-run.ts';
+
+/** Isolates: one beside the shard, and two in Sydney. */
+const [HOME, FAR, NEIGHBOR] = [0, 1, 2];
+const CENTERS = [0, 8, 8];
+
+const route = { id: 'site', pool: 'web', cache: { enabled: true } };
+const SITE = {
+  pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } },
+  routes: [{ ...route, id: 'staff', match: { paths: ['/staff'] }, allow: ['2001:db8::/32'] }, route],
+  shards: { cache: { replicas: 1 } },
+} satisfies ConfigDocument;
+const STALE = { ...SITE, routeDefaults: { cache: { staleWhileRevalidateSeconds: 3_600 } } };
+const RECIPE = { ...SITE, ...WORLDWIDE_RECIPE };
+
+const get = (path: string, query = 'maxAge=86400', headers = {}): WorldTarget => ({
+  method: 'GET',
+  url: `https://shop.test/${path}?${query}&bytes=1`,
+  headers,
+});
+const put = (config: ConfigDocument): WorldTarget => ({
+  method: 'PUT',
+  url: 'https://shop.test/_roundel/v1/config',
+  headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', 'if-match': '*' },
+  body: JSON.stringify(config),
+});
+const PAGE = get('page', 'maxAge=86400&changesAt=3000');
+const SHORT = get('short', 'maxAge=10&changesAt=3000');
+const STRICT = { ...purgeOf({ urls: [PAGE.url], guarantee: 'strict' }), keepsText: true };
+
+let scratch: string;
+let bundle: Bundle;
+beforeAll(async () => {
+  scratch = mkdtempSync(join(tmpdir(), 'roundel-local-hits-'));
+  bundle = await bundleWorld(scratch, []);
+});
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+/** `expected` is "local" or "remote", followed by a page's version, a purge's guarantee or an error's status. */
+type Step = readonly [second: number, isolate: number, target: WorldTarget, expected?: string];
+
+async function check(config: ConfigDocument, steps: readonly Step[], more: Partial<WorldRun> = {}) {
+  const run: WorldRun = {
+    seed: 1,
+    centers: CENTERS,
+    targets: steps.map(([, , target]) => target),
+    visits: steps.map(([second, isolate], i) => [1_000 * second, isolate, i, 0]),
+    fromMs: 0,
+    untilMs: 1_000 * Math.ceil((steps.at(-1)?.[0] ?? 0) + 2),
+    ...more,
+  };
+  const meter = await startMeter(bundle, config);
+  const result = await meter.post<WorldResult>('world', run).finally(meter.stop);
+  const seen = result.answers.map(([outcome, waitMs], i) => {
+    const { status, versions = [], text = '{}' } = result.contents[i] ?? {};
+    if (outcome !== 'failed' && steps[i]?.[3] === undefined) return undefined;
+    const detail = outcome === 'failed' ? status : (versions[0] ?? JSON.parse(text).guarantee ?? '');
+    // A variant takes two reads of the data center's cache.
+    return `${waitMs <= 2 * CACHE_MS ? 'local' : 'remote'} ${detail}`.trim();
+  });
+  expect(seen).toEqual(steps.map(([, , , expected]) => expected));
+  return result;
+}
+
+describe('a data center', () => {
+  it('keeps fills and variants across hibernation and other purges, but not what is protected or purged', async () => {
+    const english = get('text', 'maxAge=86400&vary=X-Lang', { 'x-lang': 'en' });
+    const german = { ...english, headers: { 'x-lang': 'de' } };
+    const personal = get('account', 'maxAge=86400&vary=Cookie', { cookie: 'user=1' });
+    await check(
+      SITE,
+      [
+        ...[PAGE, get('file'), get('staff'), english, personal].map((target): Step => [0, FAR, target]),
+        [2, FAR, german],
+        [20, NEIGHBOR, get('first')],
+        [21, NEIGHBOR, get('staff'), 'local'],
+        [21, NEIGHBOR, personal, 'local'],
+        [21, NEIGHBOR, german, 'local'],
+        [30, HOME, purgeOf({ urls: [PAGE.url] })],
+        [300, 3, get('second')],
+        [301, 3, get('file'), 'local'],
+        [301, 3, german, 'local'],
+        [301, 3, get('staff'), 'remote'],
+        [301, 3, personal, 'remote'],
+        [301, 3, PAGE, 'remote 1'],
+      ],
+      { centers: [...CENTERS, 8] },
+    );
+  });
+
+  it('serves a stale copy, and refreshes it once for everybody', async () => {
+    const { originRequests } = await check(STALE, [
+      [0, FAR, SHORT],
+      [30, FAR, PAGE],
+      [31, FAR, SHORT, 'local 0'],
+      [32, NEIGHBOR, PAGE],
+      [33, NEIGHBOR, SHORT, 'local 1'],
+      [33, HOME, SHORT],
+    ]);
+    expect(originRequests).toEqual({ 'origin.test': 3 });
+  });
+
+  it('replaces a stale copy that was refreshed elsewhere, and drops one whose page has become private', async () => {
+    const withdrawn = get('withdrawn', 'maxAge=10&privateFrom=3000');
+    await check(STALE, [
+      [0, FAR, SHORT],
+      [0, FAR, withdrawn],
+      [25, HOME, SHORT],
+      [25, HOME, withdrawn],
+      [31, FAR, PAGE],
+      [32, FAR, withdrawn, 'remote'],
+      [32, FAR, SHORT, 'local 0'],
+      [32.5, FAR, SHORT, 'local 1'],
+    ]);
+  });
+});
+
+describe('the recipe for a worldwide site', () => {
+  it('is the one in the manual', () => {
+    const blocks = readFileSync(join(repository, 'docs/cloudflare.md'), 'utf8').matchAll(
+      /```json\n(\{.*?)```/gs,
+    );
+    expect([...blocks].map(([, json = '']) => JSON.parse(json))).toContainEqual(WORLDWIDE_RECIPE);
+  });
+
+  it.each([
+    ['local', RECIPE],
+    ['remote', STALE],
+  ])('decides whether hits after a pause are %s, with two shards', async (where, config) => {
+    const files = [...'abcd'].map((name) => get(name));
+    await check({ ...config, shards: { cache: { replicas: 1, count: 2 } } }, [
+      ...[SHORT, get('staff'), ...files].map((target): Step => [0, FAR, target]),
+      [60, FAR, SHORT, `${where} 0`],
+      [60, FAR, get('staff'), 'remote'],
+      ...files.map((file): Step => [60, FAR, file, where]),
+      [120, FAR, SHORT, `${where} 1`],
+      ...files.map((file): Step => [120, FAR, file, where]),
+    ]);
+  });
+
+  it('applies a new rule after one round trip, and fetches nothing by the old configuration', async () => {
+    const { originRequests } = await check(RECIPE, [
+      [0, FAR, SHORT],
+      [5, HOME, put({ ...RECIPE, routes: [{ ...route, allow: ['192.0.2.1'] }] })],
+      [60, FAR, SHORT, 'local 0'],
+      [60, FAR, PAGE, 'remote 403'],
+      [60.5, FAR, SHORT, 'local 403'],
+    ]);
+    expect(originRequests).toEqual({ 'origin.test': 1 });
+  });
+
+  it('learns of a purge after a resize within a round trip', async () => {
+    await check(RECIPE, [
+      [0, FAR, PAGE],
+      [5, HOME, put({ ...RECIPE, shards: { cache: { replicas: 1, count: 3 } } })],
+      [200, HOME, purgeOf({ urls: [PAGE.url] })],
+      [220, FAR, PAGE, 'local 0'],
+      [220.5, FAR, PAGE, 'remote 1'],
+    ]);
+  });
+});
+
+describe('a strict purge', () => {
+  it('is not reported as such while an isolate may grant a grace, even one that was removed', async () => {
+    await check({ ...SITE, routeDefaults: { cache: { graceSeconds: 60 } } }, [
+      [0, FAR, PAGE],
+      [5, HOME, STRICT, 'remote committed'],
+      [15, HOME, put(SITE)],
+      [20, HOME, STRICT, 'remote committed'],
+      [30, FAR, PAGE, 'local 0'],
+      [150, HOME, STRICT, 'remote strict'],
+    ]);
+  });
+
+  it('is not undone by a grace that is added later', async () => {
+    const routes = [
+      { id: 'ping', match: { paths: ['/ping'] }, pool: 'web', cache: { enabled: false } },
+      route,
+    ];
+    await check({ ...SITE, routes }, [
+      [0, FAR, PAGE],
+      [5, HOME, STRICT, 'remote strict'],
+      [15, HOME, put({ ...RECIPE, routes })],
+      // The isolate gets the configuration without hearing from the shard.
+      [20, FAR, get('ping')],
+      [30, FAR, PAGE, 'remote 1'],
+    ]);
+  });
+});
