@@ -62,6 +62,11 @@ const PNPM_SETTINGS = 'pnpm-workspace.yaml';
 /** npm has no setting for this warning alone. */
 const NPMRC =
   "# Hides EBADENGINE warnings: the tools run on the project's own Node. Errors still show.\nloglevel=error\n";
+const README = `A Roundel edge cache and load balancer, configured in \`roundel.json\`. Run \`npm test\`, then \`npm run deploy\`.
+
+After \`npm install\`, the manual is in \`node_modules/roundel/docs\`. If your visitors are far from your servers, use its
+[recipe for a worldwide site](node_modules/roundel/docs/cloudflare.md#latency).
+`;
 
 const SCRIPTS = {
   start: 'roundel start',
@@ -177,6 +182,7 @@ function projectFiles(context: InitContext, folder: string): Record<string, stri
   return {
     ...Object.fromEntries(example),
     'roundel.json': configText(context),
+    'README.md': `# ${workerName(folder)}\n\n${README}`,
     '.dev.vars': `ROUNDEL_ADMIN_TOKEN=${randomBytes(24).toString('hex')}\n`,
     // The button would store the region as a secret, which conflicts with the variable.
     '.dev.vars.example': read('.dev.vars.example').replace(/^ROUNDEL_HOME=/m, home ? '# $&' : '$&'),

@@ -21,10 +21,10 @@ export function isProtected({ allow, basicAuth, forwardAuth, match }: Route): bo
   return (allow ?? basicAuth ?? forwardAuth ?? match.clients ?? match.headers ?? match.cookies) !== undefined;
 }
 
-/** The `max-age` of a data center's copy that has `leftMs` to live. `routes` are all whose rules the request has passed. */
-export function datacenterSeconds(stored: StoredResponse, routes: readonly Route[], leftMs: number): number {
+/** The `max-age` of a data center's copy that has `leftMs` to live. `isRestricted`: by a route, or by a signed URL. */
+export function datacenterSeconds(stored: StoredResponse, isRestricted: boolean, leftMs: number): number {
   const seconds = Math.ceil(leftMs / 1_000);
-  return routes.some(isProtected) || isPerUser(stored) ? Math.min(seconds, PROTECTED_SECONDS) : seconds;
+  return isRestricted || isPerUser(stored) ? Math.min(seconds, PROTECTED_SECONDS) : seconds;
 }
 
 function isPerUser({ vary, keyParts, credentialsHash }: StoredResponse): boolean {

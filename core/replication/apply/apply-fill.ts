@@ -6,13 +6,13 @@
 import { marksOfKey } from '../state/change-marks.ts';
 import type { CommandOf, CommandResult, FillRefusal } from '../state/commands.ts';
 import { copyEndsAt, recordChange } from '../state/copies.ts';
-import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
+import { type ReplicaLimits, TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { readRowHeads, readRows, readTombstone } from '../state/overlay.ts';
 import { isPurgedSince, visibilityOf } from '../state/row-visibility.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
-import type { RowHead } from '../state/store.ts';
+import type { Row, RowHead } from '../state/store.ts';
 import { compareViewstamps, isNewer } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
 import { removeRow, storeRow } from './rows.ts';
@@ -60,13 +60,18 @@ function affectsCachedCopies({ state, store }: Step, { t }: ApplyPoint, fill: Fi
     (row) => visibilityOf(overlay, store, row, t).type !== 'purged',
   );
   if (rows.some((row) => copyEndsAt(row, limits) > t)) return true;
-  return rows.length > 0 && !rows.some((row) => isRefreshOf(row, fill, t));
+  return rows.length > 0 && !rows.some((row) => isRefreshOf(row, fill, t, limits));
 }
 
-/** A purge of a new tag would miss the old copies, and a fill that expires sooner withdraws the response. */
-function isRefreshOf(row: RowHead, { variant, tags, ttlMs }: Fill, t: number): boolean {
+/**
+ * A purge of a new tag would miss the old copies. A fill that expires sooner withdraws the response, and so may one that
+ * has lost its TTL, since the origin then wants to see every request.
+ */
+function isRefreshOf(row: Row, fill: Fill, t: number, { freshMsOf }: ReplicaLimits): boolean {
   const known = new Set(row.tags);
-  return row.variant === variant && tags.every((tag) => known.has(tag)) && t + ttlMs >= (row.expireAt ?? 0);
+  const hasTtl = ({ value }: Row | Fill) => (freshMsOf(value.meta) ?? 0) > 0;
+  if (row.variant !== fill.variant || fill.tags.some((tag) => !known.has(tag))) return false;
+  return t + fill.ttlMs >= (row.expireAt ?? 0) && (hasTtl(fill) || !hasTtl(row));
 }
 
 /** True if a purge by tag, by prefix or of everything has come after the token, or its stamp may be forgotten. */

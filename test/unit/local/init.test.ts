@@ -191,6 +191,13 @@ describe('--origin and --home', () => {
     expect(Object.keys(parseEnv(read(folder, '.dev.vars.example')))).toEqual(['ROUNDEL_ADMIN_TOKEN']);
   });
 
+  it('come with a README whose link leads to a section of the manual', () => {
+    const { folder } = createProject(folderWithDependency(), context);
+    const [, page = '', section] =
+      /\(node_modules\/roundel\/(.+)#(.+)\)/.exec(read(folder, 'README.md')) ?? [];
+    expect(read(repository, page).toLowerCase()).toContain(`\n## ${section}\n`);
+  });
+
   it('are not dropped in favor of an existing roundel.json', () => {
     const { folder } = installation({ 'roundel.json': '{}' });
     expect(() => createProject(folder, context)).toThrow('roundel.json');

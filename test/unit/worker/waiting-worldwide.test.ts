@@ -118,7 +118,7 @@ describe('isolates far from the shard', () => {
 });
 
 describe('busy isolates whose copies go stale within stale-while-revalidate', () => {
-  it('let one request a second of their data center call the shard, until the response is refreshed', async () => {
+  it('serve them at once, and take turns to call the shard until the response is refreshed', async () => {
     const cache = { enabled: true, staleWhileRevalidateSeconds: 60 };
     const config = { ...MEASURED_CONFIG, routes: [{ id: 'cached', pool: 'web', cache }] };
     const centers = Array(4).fill(SYDNEY);
@@ -129,10 +129,9 @@ describe('busy isolates whose copies go stale within stale-while-revalidate', ()
     const result = await play([`${page('/cached/a', 7)}&takesMs=1000`], run, config);
     const responses = result.answers.filter((_, i) => (requests[i]?.[0] ?? 0) >= run.fromMs);
     expect(responses.filter(([outcome]) => outcome !== 'hit')).toEqual([]);
-    // The others wait only for the data center's cache.
-    const calls = responses.filter(([, waitMs]) => waitMs >= roundTripMs('oc', 'wnam'));
-    expect(calls.length).toBeGreaterThan(0);
-    expect(calls.length).toBeLessThanOrEqual(3);
+    expect(responses.filter(([, waitMs]) => waitMs >= roundTripMs('oc', 'wnam'))).toEqual([]);
+    // Three turns at most, each of which a backup passes on to the primary, and the renewals of the copies.
+    expect(callsOf(result, 'lookup')).toBeLessThanOrEqual(2 * 3 + 3);
     // The fill.
     expect(callsOf(result, 'gathered')).toBe(1);
   });

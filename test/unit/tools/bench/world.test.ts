@@ -1,7 +1,10 @@
 // The world lab: its traffic, distances, caches and counts match its description. Time is simulated, so waits are
 // exact.
 // @module-tag slow
+
 import { beforeAll, describe, expect, it } from 'vitest';
+import { cpuTimesOf } from '../../../../tools/bench/world/cpu-time.ts';
+import { establishedRunOf } from '../../../../tools/bench/world/established-traffic.ts';
 import { requestsWithinQuotas } from '../../../../tools/bench/world/free-plan-scenarios.ts';
 import { play, type WorldRunResult } from '../../../../tools/bench/world/play.ts';
 import { runOf, type Site } from '../../../../tools/bench/world/traffic.ts';
@@ -81,6 +84,61 @@ describe('the simulated world', () => {
     expect(requestsWithinQuotas(low, high)).toBe(30_000);
     expect(requestsWithinQuotas(low, { ...high, 'rows written': 130_000 })).toBe(15_000);
   });
+});
+
+describe('an established site', () => {
+  const established = { historySeconds: 3_600, staleSeconds: 0, hasAssets: false };
+  const site = { ...SITE, pages: Array.from({ length: 20 }, () => ({ ...PAGE, maxAge: 86_400 })) };
+
+  it('replays only the copies that would still be there', () => {
+    const copiesOf = (maxAge: number) => {
+      const pages = site.pages.map((one) => ({ ...one, maxAge }));
+      const { visits, centers } = establishedRunOf({ ...site, pages }, established, 1);
+      return new Set(visits.filter(([atMs]) => atMs < 60_000).map(([, i, file]) => `${centers[i]} ${file}`))
+        .size;
+    };
+    expect(copiesOf(86_400)).toBe(12 * 20);
+    expect(copiesOf(1)).toBeLessThanOrEqual(12 * 5);
+  });
+
+  it('pays for the start of each isolate once, and for every asset of a page view', () => {
+    const run = establishedRunOf({ ...site, isolateRequests: 5 }, { ...established, hasAssets: true }, 1);
+    const times = cpuTimesOf(run);
+    expect(times.filter(({ delayMs, billedMs }) => delayMs > billedMs)).toHaveLength(
+      new Set(run.visits.map(([, i]) => i)).size,
+    );
+    expect(times.at(-1)?.requests).toBe(16);
+  });
+});
+
+it.each([
+  ['proxy', [300, 300, 300, 300, 600], 6],
+  ['worker', [310, 10, 310, 10, 320], 4],
+  ['tiered', [340, 10, 220, 10, 350], 3],
+] as const)('has a rival %s with the waits %j', async (type, waits, fetches) => {
+  const [url = '', asset = ''] = ['/a', '/b'].map((path) => `${page(path, 5)}&takesMs=100`);
+  const run: WorldRun = {
+    seed: 1,
+    rival: { type, staleSeconds: 60 },
+    centers: [8, 20],
+    targets: [
+      { method: 'GET', url },
+      { method: 'GET', url, assets: [asset] },
+    ],
+    // A miss, a hit, another data center, a stale hit, and a page view.
+    visits: [
+      [0, 0, 0, 0],
+      [1_000, 0, 0, 0],
+      [2_000, 1, 0, 0],
+      [7_000, 0, 0, 0],
+      [8_000, 0, 1, 0],
+    ],
+    fromMs: 0,
+    untilMs: 10_000,
+  };
+  const meter = await startMeter('tools/cost/meter/world-worker.ts', MEASURED_CONFIG);
+  const { answers, originRequests } = await meter.post<WorldResult>('world', run).finally(meter.stop);
+  expect([answers.map(([, ms]) => ms), Object.values(originRequests)]).toEqual([waits, [fetches]]);
 });
 
 it('delivers POSTs to the simulated origin', async () => {

@@ -34,9 +34,9 @@ export function validityOf(
   return { source, expiresAt, renewedUntil: () => copyFreshness.usableUntil(source) };
 }
 
-/** The end of a response's TTL and stale window, by the times that it states. */
+/** The end of a response's TTL and stale window, by the times that it states; 0 if no copy of it could be served. */
 export function lifetimeEndOf({ route }: RequestContext, stored: StoredResponse): number {
-  return stored.freshUntilAt + staleWindowMs(stored, route.cache);
+  return stored.alwaysValidate ? 0 : stored.freshUntilAt + staleWindowMs(stored, route.cache);
 }
 
 export function keepSecondsOf(
@@ -44,10 +44,11 @@ export function keepSecondsOf(
   stored: StoredResponse,
   expiresAt = lifetimeEndOf(ctx, stored),
 ): number {
-  const { edge, route, guards, rewritePlan } = ctx;
+  const { edge, route, guards, rewritePlan, credentials } = ctx;
+  const routes = [route, ...guards, ...(rewritePlan?.routes ?? [])];
   return datacenterSeconds(
     stored,
-    [route, ...guards, ...(rewritePlan?.routes ?? [])],
+    routes.some(isProtected) || credentials.query !== 'none',
     expiresAt - edge.now(),
   );
 }

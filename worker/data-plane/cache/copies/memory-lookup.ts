@@ -49,12 +49,15 @@ export function keepCopyOfFill(
   edge.copyFreshness.recordFill(groupId, copy, usableUntil);
   // The shard wants to learn whether this response is read again (core/cache/admission/read-sample.ts).
   if (row.isWatched || stored.part !== null || !allowsCopies(route.cache.consistency)) return;
-  if (lengthOf(body) > INLINE_BODY_BYTES) {
+  const expiresAt = lifetimeEndOf(ctx, stored);
+  if (lengthOf(body) > INLINE_BODY_BYTES || expiresAt <= sentAt) {
+    // The copy of its predecessor must not stand in for it.
+    edge.memory(snapshot.config.l1.bytesMax).delete(row.key);
     if (ctx.state.isBackground) ctx.executionCtx.waitUntil(dropCopy(ctx, row.key, stored));
     return;
   }
   const source = { groupId, place, appliedT: copy.appliedT, boundMs: copy.boundMs, marks: marksOfCopy(row) };
-  const renewal = validityOf(edge, source, lifetimeEndOf(ctx, stored));
+  const renewal = validityOf(edge, source, expiresAt);
   const held = { stored, body: concat(body), requestedAt: sentAt, usableUntil, renewal };
   edge.memory(snapshot.config.l1.bytesMax).store(row.key, held, edge.now());
   // If this isolate's clock is wrong, the others must get the response's times from the shard, which corrects them.

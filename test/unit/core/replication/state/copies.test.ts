@@ -91,6 +91,13 @@ describe('copies may be wrong', () => {
     expect(changes(solo, () => store(more))).toBe(isChange);
   });
 
+  it('a stale response that loses its TTL is a change, once', () => {
+    const solo = group();
+    refill(solo, 'a 1000');
+    solo.now += 2_000;
+    expect(['b 0', 'c 0'].map((meta) => changes(solo, () => refill(solo, meta)))).toEqual([true, false]);
+  });
+
   it('a stored list of changes is dropped if an earlier release has applied more', () => {
     const stored = { afterT: 1, list: [[5, 7]] } as const;
     expect([5, 6].map((changedT) => restoreChanges(stored, changedT))).toEqual([
