@@ -4,7 +4,6 @@
 
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigFileStatus } from '../../core/api/status.ts';
-import { longestGraceMs } from '../../core/cache/memory/grace.ts';
 import { meaningDigest } from '../../core/config/content-digest.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
@@ -14,6 +13,7 @@ import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-con
 import { type StatedShards, statedAs } from '../../core/resharding/job/requested-layout.ts';
 import type { ChangeReply, ChangeRequest, FileOptions } from '../interfaces/directory.ts';
 import type { DirectoryState } from './directory-state.ts';
+import { longestGraceMs } from './propagation-bound.ts';
 import type { Measurements, ShardJobs } from './shard-jobs.ts';
 
 type Source =

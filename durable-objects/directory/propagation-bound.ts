@@ -1,5 +1,6 @@
 // The Directory's record of how long isolates may still route by an earlier snapshot. Each follows the
 // `staleness.configMs` of the version that it holds, so a value that was lowered counts until those snapshots expire.
+import type { Config } from '../../core/config/schema/schema.ts';
 import { CONFIG_MS_MAX } from '../../core/directory/snapshot-age.ts';
 
 interface Store {
@@ -40,4 +41,10 @@ export class PropagationBound {
     // The clock may have been set back.
     return Math.max(configMs, Math.min(formerUntil - nowMs, CONFIG_MS_MAX));
   }
+}
+
+export function longestGraceMs({ routes }: Pick<Config, 'routes'>): number {
+  return (
+    1_000 * routes.reduce((most, { cache }) => Math.max(most, (cache.enabled && cache.graceSeconds) || 0), 0)
+  );
 }

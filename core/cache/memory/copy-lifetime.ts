@@ -1,5 +1,4 @@
 // How long a copy of a response is kept, in an isolate's memory and in its data center's cache.
-import type { Route } from '../../config/schema/schema.ts';
 import type { ReusePolicy } from '../policy.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { STALE_KEEP_MS_MAX } from '../storing/storable.ts';
@@ -14,11 +13,6 @@ export function staleWindowMs(
 ): number {
   const seconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
   return stored.neverStale ? 0 : Math.min(1_000 * seconds, STALE_KEEP_MS_MAX);
-}
-
-/** True if only some clients may take or pass the route. */
-export function isProtected({ allow, basicAuth, forwardAuth, match }: Route): boolean {
-  return (allow ?? basicAuth ?? forwardAuth ?? match.clients ?? match.headers ?? match.cookies) !== undefined;
 }
 
 /** The `max-age` of a data center's copy that has `leftMs` to live. `isRestricted`: by a route, or by a signed URL. */

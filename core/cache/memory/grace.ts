@@ -1,7 +1,6 @@
 // The rule of `cache.graceSeconds`. A proof is a reply which shows that a copy is not purged, or that the configuration
 // is current. After a pause it has lapsed, and the isolate may go by it for one more second while it gets the next.
 // That second comes only once for each proof, so an unreachable shard or Directory does not extend it.
-import type { Config } from '../../config/schema/schema.ts';
 import { setBounded } from '../../set-bounded.ts';
 
 /** Longer than a round trip to any region. */
@@ -39,10 +38,4 @@ export class Grace {
     setBounded(this.#windows, subject, { lapsedFrom: endsAt, endsAt: nowMs + WINDOW_MS }, SUBJECTS_MAX);
     return true;
   }
-}
-
-export function longestGraceMs({ routes }: Pick<Config, 'routes'>): number {
-  return (
-    1_000 * routes.reduce((most, { cache }) => Math.max(most, (cache.enabled && cache.graceSeconds) || 0), 0)
-  );
 }

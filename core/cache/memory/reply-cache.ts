@@ -1,7 +1,6 @@
 // An isolate's in-memory cache of shard replies. Each is usable for a limited time, measured on the isolate's own clock
 // from before the call was sent, so no two clocks are compared and a purge takes effect here within the staleness
 // bound. A reply stays usable for longer if later replies show that nothing has changed.
-import type { CopySource } from '../../replication/client/copy-freshness.ts';
 import { RoundelPolicy } from '../eviction/roundel-policy.ts';
 import { SizedCache } from '../eviction/sized-cache.ts';
 
@@ -19,7 +18,13 @@ export interface ValidityExtension {
   readonly renewedUntil: () => number;
   /** The end of the copy's lifetime, by this isolate's clock. */
   readonly expiresAt: number;
-  readonly source: CopySource;
+  readonly source: {
+    /** The replica group whose replies renew this one. */
+    readonly groupId: string;
+    /** Hashes of the purge scopes that cover the reply (`marksOfCopy`). Without them, every purge invalidates it. */
+    readonly marks?: readonly number[] | undefined;
+    readonly appliedT: number;
+  };
 }
 
 /** The rates of two clocks differ by less than this factor. */
@@ -31,7 +36,7 @@ export function localExpiry(requestedAt: number, leftMs: number): number {
 }
 
 /** Decides whether a copy may be served although its proof has lapsed (grace.ts). */
-export type GraceCheck = (source: CopySource) => boolean;
+export type GraceCheck = (validity: ValidityExtension) => boolean;
 
 /** How replies of one kind are compared and measured. */
 export interface ReplyKind<H extends CachedReply> {
@@ -128,7 +133,7 @@ export function mayBeUsed(
 ): boolean {
   if (nowMs < usableUntil) return true;
   if (renewal === undefined || nowMs >= renewal.expiresAt) return false;
-  return nowMs < renewal.renewedUntil() || isInGrace?.(renewal.source) === true;
+  return nowMs < renewal.renewedUntil() || isInGrace?.(renewal) === true;
 }
 
 /** True if the reply is usable or may still be renewed. */

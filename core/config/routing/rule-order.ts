@@ -32,6 +32,11 @@ export function hasRules({ allow, deny, rateLimit, basicAuth, forwardAuth, respo
   return (respond ?? rateLimit ?? basicAuth ?? forwardAuth ?? allow ?? deny) !== undefined;
 }
 
+/** True if only some clients may take or pass the route. */
+export function isProtected({ allow, basicAuth, forwardAuth, match }: Route): boolean {
+  return (allow ?? basicAuth ?? forwardAuth ?? match.clients ?? match.headers ?? match.cookies) !== undefined;
+}
+
 /** A route whose rules a request must pass, although it takes another. */
 export interface Guard extends Route {
   /** The route would redirect the request to its own URL. It is given without `respond`. */

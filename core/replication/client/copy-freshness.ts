@@ -25,6 +25,8 @@ export function copyUsableUntil(sentAt: number, boundMs: number, ageMs: number):
   return sentAt - ageMs + boundMs;
 }
 
+type MarkedCopy = Pick<CopySource, 'groupId' | 'appliedT' | 'marks'>;
+
 interface Group {
   readonly changes: KnownChanges;
   /** The changes are known up to this position. */
@@ -85,7 +87,7 @@ export class CopyFreshness {
   }
 
   /** True if the copy was valid by the last reply to a read, however old that is. */
-  isUnchanged(copy: CopySource): boolean {
+  isUnchanged(copy: MarkedCopy): boolean {
     return this.#groupIfUnchanged(copy) !== undefined;
   }
 
@@ -96,7 +98,7 @@ export class CopyFreshness {
   }
 
   /** The copy's group, if no known change concerns the copy. */
-  #groupIfUnchanged({ groupId, appliedT, marks }: CopySource): Group | undefined {
+  #groupIfUnchanged({ groupId, appliedT, marks }: MarkedCopy): Group | undefined {
     const group = this.#groups.get(groupId);
     return marks !== undefined && group?.changes.isUnaffected(appliedT, marks) ? group : undefined;
   }

@@ -2,11 +2,7 @@
 // shows no purge of it, and HTTP alone decides its freshness. A route's grace stretches "recent" after a pause.
 
 import { isRangeRequest } from '../../../../core/cache/bypass.ts';
-import {
-  datacenterSeconds,
-  isProtected,
-  staleWindowMs,
-} from '../../../../core/cache/memory/copy-lifetime.ts';
+import { datacenterSeconds, staleWindowMs } from '../../../../core/cache/memory/copy-lifetime.ts';
 import type { MemoryHit } from '../../../../core/cache/memory/memory-tier.ts';
 import {
   type GraceCheck,
@@ -14,7 +10,7 @@ import {
   type ValidityExtension,
 } from '../../../../core/cache/memory/reply-cache.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
-import { hasRules } from '../../../../core/config/routing/rule-order.ts';
+import { hasRules, isProtected } from '../../../../core/config/routing/rule-order.ts';
 import type { CopySource } from '../../../../core/replication/client/copy-freshness.ts';
 import type { Edge } from '../../../isolate/edge.ts';
 import { groupOfKey } from '../../../shards/group-of-key.ts';
@@ -26,11 +22,9 @@ import { canServeCachedBody, hitOfCopy } from './large-copies.ts';
 /** The copy that a request is served in its route's grace, before the configuration has been checked. */
 export const graceHits = stageState<CacheHit>();
 
-export function validityOf(
-  { copyFreshness }: Edge,
-  source: CopySource,
-  expiresAt: number,
-): ValidityExtension {
+export type CopyValidity = ValidityExtension & { readonly source: CopySource };
+
+export function validityOf({ copyFreshness }: Edge, source: CopySource, expiresAt: number): CopyValidity {
   return { source, expiresAt, renewedUntil: () => copyFreshness.usableUntil(source) };
 }
 
@@ -99,11 +93,11 @@ export function graceCheckOf(ctx: RequestContext, key: string): GraceCheck | und
   if (graceMs === 0) return undefined;
   const { grace, copyFreshness, shards, now } = ctx.edge;
   const since = grace.knownSince(ctx.route, now());
-  return (source) => {
+  return ({ source, renewedUntil }) => {
     // After a resize, purges go to another group.
     const { groupId } = groupOfKey(shards.router.newest(ctx.snapshot.shardMap), key);
     if (source.groupId !== groupId || !copyFreshness.isUnchanged(source)) return false;
-    const lapsedAt = copyFreshness.usableUntil(source);
+    const lapsedAt = renewedUntil();
     return lapsedAt > since && grace.allows(groupId, lapsedAt, graceMs, now());
   };
 }

@@ -4,7 +4,7 @@
 // queried.
 
 import { varyNamesOf } from '../../../../core/cache/coalescing/flight-id.ts';
-import { mayBeUsed, type ValidityExtension } from '../../../../core/cache/memory/reply-cache.ts';
+import { mayBeUsed } from '../../../../core/cache/memory/reply-cache.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
 import { selectStored } from '../../../../core/cache/serving/select-stored.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
@@ -16,7 +16,15 @@ import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { stageState } from '../../request/stage-state.ts';
 import type { CacheHit, KeyedLookup } from '../cache-result.ts';
-import { graceCheckOf, graceMsOf, keepSecondsOf, lifetimeEndOf, serveCopy, validityOf } from './copy-rule.ts';
+import {
+  type CopyValidity,
+  graceCheckOf,
+  graceMsOf,
+  keepSecondsOf,
+  lifetimeEndOf,
+  serveCopy,
+  validityOf,
+} from './copy-rule.ts';
 import { heldBytesMax } from './large-copies.ts';
 
 /** The name of the entry for a request's variant, if another variant has that of its key. */
@@ -92,7 +100,7 @@ export function storeInDatacenter(
   ctx: RequestContext,
   key: string,
   { stored, body }: Pick<PlatformCopy, 'stored' | 'body'>,
-  { source, expiresAt }: ValidityExtension,
+  { source, expiresAt }: CopyValidity,
 ): void {
   const { edge, snapshot, executionCtx, state, fields } = ctx;
   if (!edge.platformCache.isAvailable || expiresAt <= edge.now()) return;
