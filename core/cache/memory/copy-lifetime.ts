@@ -5,6 +5,8 @@ import { STALE_KEEP_MS_MAX } from '../storing/storable.ts';
 
 /** A purge makes a copy in a data center unusable, but does not erase it. So what is not public stays only this long. */
 const PROTECTED_SECONDS = 60;
+/** An expired copy still shows by which headers the variants are named, so that their refills do not overwrite each other. */
+const VARY_SECONDS = 60;
 
 /** How long after its TTL a response may be served while it is refreshed. */
 export function staleWindowMs(
@@ -17,7 +19,7 @@ export function staleWindowMs(
 
 /** The `max-age` of a data center's copy that has `leftMs` to live. `isRestricted`: by a route, or by a signed URL. */
 export function datacenterSeconds(stored: StoredResponse, isRestricted: boolean, leftMs: number): number {
-  const seconds = Math.ceil(leftMs / 1_000);
+  const seconds = Math.ceil(leftMs / 1_000) + (stored.vary.length > 0 ? VARY_SECONDS : 0);
   return isRestricted || isPerUser(stored) ? Math.min(seconds, PROTECTED_SECONDS) : seconds;
 }
 
