@@ -38,7 +38,7 @@ export async function startCaddy(
   ];
   writeFileSync(
     join(folder, 'Caddyfile'),
-    `{\n${options.join('\n')}\n}\n${example.replace('127.0.0.1:8787', upstream)}`,
+    `{\n${options.join('\n')}\n}\n${example.replaceAll('127.0.0.1:8787', upstream)}`,
   );
   const child = spawn(programPath('caddy'), ['run'], {
     cwd: folder,

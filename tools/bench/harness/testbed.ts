@@ -2,6 +2,7 @@
 
 import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
 import type { OpenResult, OpenRoundOptions } from '../load/open-round.ts';
+import type { SurgeOptions, SurgeResult } from '../load/surge-round.ts';
 import { describeEnvironment } from '../report/environment.ts';
 import { type IpcProcess, startIpcProcess } from './child.ts';
 import { type EdgeProcess, type EdgeProcessOptions, startEdgeProcess } from './edge-process.ts';
@@ -58,7 +59,8 @@ export class Testbed {
   /** One round of load from a process of its own. One at a time. */
   load(options: ClosedRoundOptions): Promise<ClosedResult>;
   load(options: OpenRoundOptions): Promise<OpenResult>;
-  load(options: ClosedRoundOptions | OpenRoundOptions): Promise<ClosedResult | OpenResult> {
+  load(options: SurgeOptions): Promise<SurgeResult>;
+  load(options: ClosedRoundOptions | OpenRoundOptions | SurgeOptions): Promise<unknown> {
     this.#load ??= this.keep(startIpcProcess('tools/bench/load/load-process.ts'));
     return this.#load.call(options);
   }

@@ -117,13 +117,14 @@ export class ConnectionPool {
     this.#max = max;
   }
 
-  /** Uses a free connection, a new one, or the first that becomes free. */
-  send(request: WireRequest, onResponse: OnResponse): void {
+  /** Uses a free connection, a new one, or the first that becomes free. Returns the connection unless the request waits. */
+  send(request: WireRequest, onResponse: OnResponse): { close(): void } | undefined {
     const kept =
       this.#all.size < this.#min ? undefined : this.#min > 0 ? this.#free.shift() : this.#free.pop();
     const free = kept ?? (this.#all.size < this.#max ? this.#open() : undefined);
     if (free) free.send(request, onResponse);
     else this.#waiting.push({ request, onResponse });
+    return free;
   }
 
   /** Fails all pending and queued requests. */

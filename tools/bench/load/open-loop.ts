@@ -22,6 +22,8 @@ export interface OpenLoop {
   readonly connectionsMax?: number;
   /** Requests use at least so many connections in turn. Default: as few as possible. */
   readonly connectionsMin?: number;
+  /** A client closes its connection after this long without a response. Not with `connectionsMax`. Default: never. */
+  readonly giveUpMs?: number;
 }
 
 export interface LoopRequest {
@@ -75,7 +77,10 @@ export function startLoop(options: OpenLoop): RunningLoop {
     const dueAt = startAt + times.next().value;
     const at = epochAtZero + dueAt;
     const lateMs = monotonicMs() - dueAt;
-    pool.send(requestOf(begun++), (status) => {
+    const timer =
+      options.giveUpMs && setTimeout(() => connection?.close(), Math.max(0, options.giveUpMs - lateMs));
+    const connection = pool.send(requestOf(begun++), (status) => {
+      clearTimeout(timer);
       requests.push({ at, status, tookMs: monotonicMs() - dueAt, lateMs });
       if (requests.length === begun) onLast?.();
     });

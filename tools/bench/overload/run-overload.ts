@@ -6,12 +6,13 @@ import { onTestbed } from '../harness/testbed.ts';
 import type { NumberRow } from '../report/number-row.ts';
 import { figuresText } from '../report/numbers-table.ts';
 import { namedList } from '../support/list-options.ts';
-import { CONTENDERS, type Contender, NGINX, ROUNDEL } from './caches.ts';
+import { CONTENDERS, type Contender, NGINX, ROUNDEL, roundelIn } from './caches.ts';
 import { SCENARIOS, type Scenario, type ScenarioContext } from './scenarios.ts';
 
 export interface OverloadFlags {
   readonly scenario?: readonly Scenario[];
   readonly contender?: readonly Contender[];
+  readonly beside?: string;
 }
 
 export interface OverloadReport extends LabReport<'overload'> {
@@ -27,9 +28,10 @@ export function addOverloadOptions(command: Command): void {
     )
     .option(
       '--contender <list>',
-      'which of: roundel,nginx,varnish (default: all)',
+      `which of: ${CONTENDERS.map(({ name }) => name)} (default: all)`,
       namedList('contender', CONTENDERS),
-    );
+    )
+    .option('--beside <folder>', 'another checkout, after npm ci, as further rows');
 }
 
 export function runOverload(options: LabOptions & OverloadFlags): Promise<OverloadReport> {
@@ -43,7 +45,8 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
     const numbers: NumberRow[] = [];
     const skipped = new Set<string>();
     for (const { name, processes, peers = [NGINX], run } of scenarios) {
-      for (const contender of contenders.filter((one) => one === ROUNDEL || peers.includes(one))) {
+      const chosen = contenders.filter((one) => one === ROUNDEL || peers.includes(one));
+      for (const contender of options.beside ? [...chosen, roundelIn(options.beside)] : chosen) {
         const label = `${name}, ${contender.name}`;
         bed.progress(label);
         const cache = await contender.start(url, processes);
@@ -51,8 +54,14 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
           skipped.add(`${cache.name}: ${cache.reason}`);
           continue;
         }
-        const rows = await run({ cache, quick, load, originFetches }).finally(cache.stop);
-        const goals = contender === ROUNDEL ? {} : { goal: null, met: null };
+        const rows = await run({
+          cache,
+          quick,
+          load,
+          surge: (round) => bed.load(round),
+          originFetches,
+        }).finally(cache.stop);
+        const goals = contender === ROUNDEL || cache.isLimited ? {} : { goal: null, met: null };
         numbers.push(...rows.map((one) => ({ ...one, ...goals, figure: `${label}: ${one.figure}` })));
       }
     }
@@ -62,7 +71,7 @@ export function runOverload(options: LabOptions & OverloadFlags): Promise<Overlo
 
 export const overloadTable = (report: OverloadReport): string =>
   figuresText(
-    'Overload: closed-loop load on the default configuration. Memory is the RSS of the serving processes.',
+    'Overload: the default configuration, in a closed loop except for the surge. Memory is the RSS of the serving processes.',
     report,
     ...report.skipped.map((line) => `Skipped ${line}`),
   );

@@ -2,18 +2,20 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { kvPath } from '../../../worker/api/client.ts';
-import { residentBytes, watchMemory } from '../harness/process-usage.ts';
+import { cpuMicros, residentBytes, watchMemory } from '../harness/process-usage.ts';
 import type { ClosedResult, ClosedRoundOptions } from '../load/closed-round.ts';
+import type { SurgeOptions, SurgeResult } from '../load/surge-round.ts';
 import { type NumberRow, row } from '../report/number-row.ts';
 import { sum } from '../support/statistics.ts';
 import { until } from '../support/until.ts';
-import { type Cache, type Contender, VARNISH } from './caches.ts';
+import { BEHIND_PROXIES, type Cache, type Contender, NGINX, VARNISH } from './caches.ts';
 
 export interface ScenarioContext {
   readonly cache: Cache;
   readonly quick: boolean;
   /** A round of load, and the origin fetches during it. */
   load(options: ClosedRoundOptions): Promise<ClosedResult & { readonly fetches: number }>;
+  surge(options: SurgeOptions): Promise<SurgeResult>;
   originFetches(): Promise<number>;
 }
 
@@ -111,9 +113,68 @@ async function purgeAll(context: ScenarioContext): Promise<NumberRow[]> {
   return [
     row('origin fetches for each page', round.fetches / pages.addresses, '×', '≤', 1.1),
     row('failed requests', round.failures, 'count', '≤', 0),
-    row('longest response time', round.slowestMs, 'ms'),
+    row('longest response time', round.slowestMs, 'ms', '≤', 18_000),
     row('throughput', perSecond([round]), '/s'),
-    row('memory', memoryOf(context.cache), 'bytes', '≤', 1.2e9),
+    row('memory', memoryOf(context.cache), 'bytes', '≤', 450e6 * context.cache.pids.length),
+  ];
+}
+
+/** The load generator opens a connection for each waiting client, and must not run out of ports. */
+const SURGE_PER_SECOND_MAX = 3_500;
+
+async function surge({ cache, load, surge }: ScenarioContext): Promise<NumberRow[]> {
+  const { api, isLimited, passUrl = cache.url } = cache;
+  const url = `${passUrl}/pass/20000/0/`;
+  const key = kvPath('lab', 'surge');
+  await api?.text(key, { method: 'PUT', json: 1 });
+  await load({ url, connections: 32, ms: 4_000 });
+  const below = await load({ url, connections: 32, ms: 4_000 });
+  const capacity = perSecond([below]);
+  const offered = Math.min(2 * capacity, SURGE_PER_SECOND_MAX);
+  const { goodput, recoveryMs } = await surge({
+    url,
+    surge: { perSecond: offered, ms: 14_000 },
+    calm: { perSecond: offered / 8, ms: api && !isLimited ? 30_000 : 10_000 },
+    giveUpMs: 5_000,
+  });
+  const rows = [
+    row('capacity', capacity, '/s'),
+    row('failed requests within the capacity', below.failures, 'count', '≤', 0),
+    row('load against the capacity', offered / capacity, '×'),
+    row(
+      'goodput against the most possible',
+      goodput / Math.min(capacity, offered),
+      '×',
+      '≥',
+      isLimited ? 0.8 : undefined,
+    ),
+    row('recovery', recoveryMs, 'ms', '≤', isLimited ? 5_000 : undefined),
+  ];
+  if (api === undefined) return rows;
+  const { events } = await api.events();
+  const count = (types: RegExp) => events.filter(({ type }) => types.test(type)).length;
+  return [
+    ...rows,
+    row('crashes', count(/^process-(crashed|hung)/), 'count', '≤', isLimited ? 0 : undefined),
+    row('reports of the overload', count(/^process-overloaded/), 'count', '≥', 1),
+    row('events that blame the backend', count(/^(backend-(?!healthy)|pool-)/), 'count', '≤', 0),
+    row('lost writes', Number((await api.text(key)) !== '1'), 'count', '≤', 0),
+  ];
+}
+
+async function longPolls({ cache, load, originFetches }: ScenarioContext): Promise<NumberRow[]> {
+  const requests = 1_000;
+  const cpuMs = () => sum(cache.pids.map((pid) => cpuMicros(pid) ?? 0)) / 1_000;
+  const before = await originFetches();
+  const url = `${cache.passUrl ?? cache.url}/pass/2/14000/`;
+  const round = load({ url, connections: requests, requests, ms: HOUR_MS });
+  await until(async () => (await originFetches()) - before >= requests, 'the polls to reach the origin');
+  await sleep(4_000);
+  const usedMs = cpuMs();
+  await sleep(5_000);
+  return [
+    row('CPU time in 5 s', cpuMs() - usedMs, 'ms'),
+    row('failed requests', (await round).failures, 'count', '≤', 0),
   ];
 }
 
@@ -207,6 +268,15 @@ export const SCENARIOS: readonly Scenario[] = [
     peers: [VARNISH],
     run: purgeAll,
   },
+  { name: 'purge-one', summary: 'the same with one process', processes: 1, peers: [], run: purgeAll },
+  {
+    name: 'surge',
+    summary: 'open loop at twice the capacity for 14 s, uncached; clients give up after 5 s',
+    processes: 1,
+    peers: [...BEHIND_PROXIES, NGINX],
+    run: surge,
+  },
+  { name: 'long-polls', summary: '1,000 requests wait for the origin', processes: 1, run: longPolls },
   // Of three processes, the first serves no clients.
   {
     name: 'paused',

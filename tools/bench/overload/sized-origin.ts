@@ -7,8 +7,9 @@ const body = Buffer.alloc(32 * 1024 * 1024, 'x');
 
 let requests = 0;
 const server = createServer({ keepAliveTimeout: 0 }, ({ url = '' }, response) => {
+  if (url === '/health') return void response.end();
   requests++;
-  const [, bytes = 0, delayMs = 0] = url.split('/').map(Number);
+  const [, bytes = 0, delayMs = 0] = url.replace('/pass', '').split('/').map(Number);
   response.setHeader('cache-control', 'max-age=86400');
   setTimeout(() => response.end(body.subarray(0, bytes)), delayMs);
 });
