@@ -357,7 +357,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     id: string,
     suspicion?: string,
     symptom?: Symptom,
-  ): Promise<'changed' | 'passed' | 'unchanged' | 'cache' | 'limit' | 'secret'> {
+  ): Promise<'changed' | 'passed' | 'unchanged' | 'cache' | 'limit' | 'secret' | 'overload'> {
     const definition = this.#assignment?.definition;
     const backend = definition?.backends.find((candidate) => candidate.id === id);
     const check = definition?.health;

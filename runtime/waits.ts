@@ -5,10 +5,10 @@
 // on the time, so each pause also has a timer. The head of a queue keeps the time, and wakes its successor when it leaves.
 // The timers of the others share a budget, and serve to notice a head that was cancelled.
 import { TimerBudget } from '../core/overload/timer-budget.ts';
-import { within } from './waiting.ts';
+import { sleep, within } from './waiting.ts';
 
 /** For the heads of all queues together, and again for all other requests. */
-const TIMERS_PER_SECOND = 500;
+const TIMERS_PER_SECOND = 200;
 /** A request that is this late for its next check was cancelled. If it was only busy, it rejoins at the end. */
 const CANCELLED_AFTER_MS = 500;
 
@@ -17,6 +17,10 @@ interface Timers {
   readonly within: typeof within;
   readonly ofHeads: TimerBudget;
   readonly ofOthers: TimerBudget;
+}
+
+export interface Cancellable {
+  readonly signal?: AbortSignal;
 }
 
 export class Waits {
@@ -28,11 +32,11 @@ export class Waits {
     this.#timers = { now, within: timeout, ofHeads, ofOthers };
   }
 
-  /** The caller must `leave` afterwards. */
-  join(subject: object): Wait {
+  /** The caller must `leave` afterwards. Pass the `request` if it may end with its client. */
+  join(subject: object, request: Cancellable | null = null): Wait {
     const queue = this.#queues.get(subject) ?? new Set();
     this.#queues.set(subject, queue);
-    return new Wait(queue, this.#timers);
+    return new Wait(queue, this.#timers, request);
   }
 
   wakeAll(subject: object): void {
@@ -52,9 +56,27 @@ export class Waits {
     return count;
   }
 
-  /** One pause between two polls for something outside the isolate, which cannot wake a request. */
+  /** Like `setInterval`, but a crowd prolongs the interval, up to `msMax`. Returns the function that stops it. */
+  repeat(action: () => void, ms: number, msMax: number): () => void {
+    const { now, ofOthers } = this.#timers;
+    let isOwed = false;
+    const fire = (): void => {
+      const grantedMs = ofOthers.take(ms, now());
+      isOwed = grantedMs <= msMax;
+      if (!isOwed) ofOthers.refund();
+      timer = setTimeout(fire, Math.min(grantedMs, msMax));
+      action();
+    };
+    let timer = setTimeout(fire, ms);
+    return () => {
+      clearTimeout(timer);
+      if (isOwed) ofOthers.refund();
+    };
+  }
+
+  /** One pause between two polls for something that wakes no request, such as a fetch of another isolate. */
   pause(ms: number): Promise<void> {
-    return new Wait(new Set(), this.#timers).pause(ms);
+    return sleep(this.#timers.ofOthers.take(ms, this.#timers.now()));
   }
 }
 
@@ -65,9 +87,13 @@ export class Wait {
   readonly #queue: Set<Wait>;
   readonly #timers: Timers;
   #dueAt: number;
+  /** Null once its signal is watched, which only a request that pauses pays for. */
+  #request: Cancellable | null;
+  #isAborted = false;
   #resolve: ((isWoken: true) => void) | null = null;
 
-  constructor(queue: Set<Wait>, timers: Timers) {
+  constructor(queue: Set<Wait>, timers: Timers, request: Cancellable | null) {
+    this.#request = request;
     this.#queue = queue.add(this);
     this.#timers = timers;
     this.#dueAt = timers.now();
@@ -89,6 +115,7 @@ export class Wait {
    */
   async pause(ms: number, deadlineAt = Number.POSITIVE_INFINITY, keepsTime = false): Promise<void> {
     const { now, within, ofHeads, ofOthers } = this.#timers;
+    this.#watchSignal();
     const budget = this.isHead() || keepsTime ? ofHeads : ofOthers;
     const nowMs = now();
     const grantedMs = budget.take(ms, nowMs);
@@ -103,18 +130,38 @@ export class Wait {
     if (isWoken || pauseMs < grantedMs) budget.refund();
   }
 
-  /** Ends the current pause, if there is one. */
+  /** A pause that also ends with the request's own `work`. Returns null if that is still running. */
+  async race<T>(work: Promise<T>, ...terms: Parameters<Wait['pause']>): Promise<T | null> {
+    const paused = this.pause(...terms).then(() => null);
+    try {
+      return await Promise.race([work, paused]);
+    } finally {
+      this.#resolve?.(true);
+      await paused;
+    }
+  }
+
+  /** Ends the current pause, unless the client has left: the runtime logs a warning if the request has ended. */
   wake(): void {
-    if (this.#resolve === null) return;
+    if (this.#resolve === null || this.#isAborted) return;
     this.#dueAt = Math.min(this.#dueAt, this.#timers.now());
     this.#resolve(true);
     this.#resolve = null;
   }
 
+  #watchSignal(): void {
+    const signal = this.#request?.signal;
+    this.#request = null;
+    if (signal?.aborted) this.#isAborted = true;
+    signal?.addEventListener('abort', () => {
+      this.#isAborted = true;
+    });
+  }
+
   leave(): void {
     const [head] = this.#queue;
     this.#queue.delete(this);
-    this.wake();
+    this.#resolve?.(true);
     if (head === this) headOf(this.#queue, this.#timers.now())?.wake();
   }
 }

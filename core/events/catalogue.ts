@@ -37,6 +37,7 @@ export const DETAIL_DEFAULTS = {
   to: NO_REASON,
   url: '',
   backMs: 0,
+  lagMs: 0,
   count: 0,
   dueAt: 0,
   eligible: 0,
@@ -546,6 +547,18 @@ export const CATALOGUE = {
       `${plain(subject)} hung and was killed: ${plain(reason)}`,
     isFromHost: true,
     incident: PROCESS_LOST,
+  },
+  'process-overloaded': {
+    severity: 'warning',
+    when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s',
+    message: ({ subject, lagMs }: With<'lagMs'>) =>
+      `${plain(subject)} was overloaded, and took ${formatDuration(lagMs)} to accept a request`,
+    isFromHost: true,
+    incident: {
+      todo: () =>
+        'Roundel itself is short of CPU time. Add cores or cache more, and limit concurrent requests in the ' +
+        'proxy in front of it, as the example Caddyfile does',
+    },
   },
   'clock-set-back': {
     severity: 'info',

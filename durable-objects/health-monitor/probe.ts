@@ -10,6 +10,7 @@ import { timeoutError } from '../../core/load-balancing/health/health.ts';
 import { FailedByPlatform } from '../../core/origins/platform-failure.ts';
 import { newTransportLimits, type TransportLimits } from '../../core/origins/transport.ts';
 import { labelOf } from '../../core/secret-reference.ts';
+import { processLag } from '../../runtime/process-lag.ts';
 import type { ProbeResult, ProbeRound } from '../interfaces/health-monitor.ts';
 import type { CauseOfError } from './cause-of-error.ts';
 import { responseProblem } from './check-response.ts';
@@ -77,6 +78,8 @@ async function runCheck(
     const isRefused = refusals !== undefined && isRefusal(refusals, response.status, response.fields);
     return { status: response.status, error: isRefused ? null : responseProblem(response, check.expect) };
   } catch (error) {
+    if (processLag.explainsFailure(Date.now(), limitMs))
+      return { status: null, error: 'no result: Roundel itself is overloaded', unknownBecause: 'overload' };
     if (aborter.signal.aborted) return { status: null, error: timeoutError(limitMs), isTimeout: true };
     const why = error instanceof Error ? error.message : String(error);
     if (error instanceof ServedByCache) return { status: null, error: why, unknownBecause: 'cache' };

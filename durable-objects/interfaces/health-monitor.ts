@@ -25,9 +25,10 @@ export interface ProbeResult {
   readonly tookMs: number;
   /**
    * Set if the result says nothing about the backend: `cache` = Cloudflare's own cache responded; `limit` = Cloudflare
-   * lets this invocation make no more requests; `secret` = a secret that the check needs is unusable.
+   * lets this invocation make no more requests; `secret` = a secret that the check needs is unusable; `overload` =
+   * this process was too busy to read the response.
    */
-  readonly unknownBecause?: 'cache' | 'limit' | 'secret';
+  readonly unknownBecause?: 'cache' | 'limit' | 'secret' | 'overload';
 }
 
 /**

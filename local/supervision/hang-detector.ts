@@ -4,7 +4,6 @@
 import type { Activity } from '../workerd/process-table.ts';
 import type { HeartbeatResult } from './heartbeat.ts';
 
-export const CHECK_INTERVAL_MS = 1_000;
 /** The limit for a process that is stopped or deadlocked. */
 const INACTIVE_CHECKS_MAX = 20;
 /** The same limit while the kernel gives the process connections that another could serve. */

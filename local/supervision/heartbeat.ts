@@ -14,10 +14,17 @@ export class Heartbeat {
   #pending: ClientRequest | null = null;
   #result: HeartbeatResult = 'silent';
   #missed = 0;
+  #sentAt = 0;
+  #settledAt = 0;
   #announced: Promise<unknown> | undefined;
 
   constructor(target: RequestOptions) {
     this.#target = target;
+  }
+
+  /** How long the latest heartbeat has taken so far. */
+  get latencyMs(): number {
+    return (this.#pending === null ? this.#settledAt : performance.now()) - this.#sentAt;
   }
 
   /** Returns what happened since the last call, and sends a heartbeat unless one is pending. */
@@ -40,12 +47,15 @@ export class Heartbeat {
   send(): Promise<void> {
     const sent = request({ ...this.#target, method: 'POST', agent: false });
     this.#pending = sent;
+    this.#sentAt = performance.now();
+    sent.setHeader('Roundel-Sent-At', Date.now());
     sent.flushHeaders();
     return new Promise((resolve) => {
       const settle = (result: HeartbeatResult) => {
         if (this.#pending !== sent) return;
         this.#pending = null;
         this.#result = result;
+        this.#settledAt = performance.now();
         resolve();
       };
       sent.on('error', ({ code }: NodeJS.ErrnoException) =>

@@ -2,6 +2,7 @@
 // clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
 // shutdown, before a restart for the clock, and when a successor takes over.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { HEARTBEAT_INTERVAL_MS } from '../../core/overload/process-lag.ts';
 import { formatDuration } from '../../core/text/sentences.ts';
 import { within } from '../../runtime/waiting.ts';
 import { activityOf } from '../workerd/process-table.ts';
@@ -10,10 +11,11 @@ import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
 import { ClockWatch } from './clock-watch.ts';
 import type { EventPoster } from './event-poster.ts';
 import { handleDamagedFiles } from './file-keeper.ts';
-import { CHECK_INTERVAL_MS, HangDetector } from './hang-detector.ts';
+import { HangDetector } from './hang-detector.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { keepRunning } from './keep-running.ts';
 import type { Lifecycle } from './lifecycle.ts';
+import { OverloadDetector } from './overload-detector.ts';
 
 export interface SupervisorOptions {
   readonly edge: ServedEdge;
@@ -32,6 +34,7 @@ interface Watched {
   readonly workerd: RunningWorkerd;
   readonly heartbeat: Heartbeat;
   readonly detector: HangDetector;
+  readonly overload: OverloadDetector;
   /** The supervisor's count when the process was started. */
   readonly clockSteps: number;
 }
@@ -69,7 +72,7 @@ export class Supervisor {
   }
 
   async start(): Promise<void> {
-    setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
+    setInterval(() => this.#check(), HEARTBEAT_INTERVAL_MS).unref();
     await Promise.all(this.#options.edge.processes.map((served, number) => this.#supervise(served, number)));
     this.#wakeObjects();
     void this.#handleDamagedFiles();
@@ -156,6 +159,7 @@ export class Supervisor {
         workerd,
         heartbeat,
         detector,
+        overload: new OverloadDetector(() => activityOf(workerd.pid)?.isActive ?? true),
         clockSteps,
       });
       return heartbeat.send();
@@ -197,6 +201,10 @@ export class Supervisor {
     if (lifecycle.dispatch('check-due') !== 'check') return;
     void this.#handleDamagedFiles();
     this.#checkClock();
+    for (const { name, heartbeat, overload } of this.#watched.values()) {
+      const lagMs = Math.round(heartbeat.latencyMs);
+      if (overload.check(lagMs)) events.post('process-overloaded', name, { lagMs });
+    }
     const checks = [...this.#watched].map(([number, watched]) => ({
       ...watched,
       number,

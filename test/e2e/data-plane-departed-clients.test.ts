@@ -82,6 +82,7 @@ describe.each(['in the queue', 'for a restart'])('a request that waits %s', (wai
     await stays.until('served');
     await outlast(500);
     expect(ledger.requestLines({ on: '* /p/*' })).toEqual(['POST /p/stays']);
+    expect(product.log.join()).not.toContain('different request');
   });
 
   it('is logged with the time that it took', async () => {

@@ -74,6 +74,15 @@ it('an unreachable shard is bypassed, also by the requests in its queue', async 
   await waitUntil(async () => (await reported('cache-bypassed')) >= 200);
 });
 
+it('only-if-cached gets 504 where other requests bypass the cache', async () => {
+  await breakShards({ type: 'unreachable' });
+  for (const more of [{}, { connection: 'upgrade', upgrade: 'websocket' }]) {
+    const headers = { 'cache-control': 'only-if-cached', ...more };
+    expect((await requestEdge(product.url, 'site.test', { path: '/', headers })).status).toBe(504);
+  }
+  expect([fetches, (await get()).status, fetches]).toEqual([0, 200, 1]);
+});
+
 it('a shard that is slower than the lookup timeout serves hits', async () => {
   await breakShards({ type: 'delayed', delayMs: 1_200 });
   await untilHit();

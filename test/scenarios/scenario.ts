@@ -24,7 +24,7 @@ export interface Visit {
 
 export interface Incident {
   readonly atMs: number;
-  readonly type: 'purge' | 'tag purge' | 'unrelated purge' | 'shard down' | 'slices lost';
+  readonly type: 'purge' | 'tag purge' | 'unrelated purge' | 'shard down' | 'fills refused' | 'slices lost';
 }
 
 export interface OriginRequest {

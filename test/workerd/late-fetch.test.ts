@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { SharedBody } from '../../core/cache/coalescing/shared-body.ts';
 import { MemoryBudget } from '../../core/memory-budget.ts';
+import { Waits } from '../../runtime/waits.ts';
 import { type BodyEnd, BodySource } from '../../worker/data-plane/bodies/body-source.ts';
 import type { Recipient } from '../../worker/data-plane/bodies/recipient.ts';
 import { relayBody } from '../../worker/data-plane/bodies/relay-body.ts';
@@ -29,6 +30,7 @@ it('stores nothing and adds nothing, and its own client gets the rest from the n
     onPaused() {},
     onTruncated() {},
     resume: async () => null,
+    waits: new Waits(Date.now),
     refetch: async () => ({ source: new BodySource(again.options), done() {} }),
   };
   const shared = Promise.withResolvers<SharedBody>();

@@ -16,6 +16,7 @@ export const serveFromOrigin: MissHandler = async (ctx, cached, slicing) => {
   reportDroppedHeaders(ctx);
   const stopRenewing = holdLease(ctx, cached);
   try {
+    if (ctx.isFetchShared) await ctx.edge.misses?.pass();
     const pool = await selectPool(ctx);
     // Picks a backend and retries (attempts/fetch-origin.ts). For a stale response, the request is conditional.
     const origin = await forward(ctx, cached, pool);

@@ -19,6 +19,7 @@ import {
   type ObjectBinding,
 } from '../../core/directory/missing-bindings.ts';
 import { witnessObject } from '../../core/directory/witnesses.ts';
+import { WAITING_MS } from '../../core/load-balancing/backend/timers.ts';
 import { SuccessLog } from '../../core/load-balancing/health/success-log.ts';
 import { ReportOutbox } from '../../core/load-balancing/shared/report-outbox.ts';
 import { MemoryBudget, type Replicas } from '../../core/memory-budget.ts';
@@ -30,6 +31,8 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import { Heartbeats } from '../../runtime/heartbeats.ts';
+import { Turnstile } from '../../runtime/turnstile.ts';
 import { TwoGenerationLru } from '../../runtime/two-generation-lru.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import { Waits } from '../../runtime/waits.ts';
@@ -43,7 +46,7 @@ import { ClosedClients } from './closed-clients.ts';
 import { SnapshotSource } from './config-snapshot.ts';
 import { prefixOf } from './control-prefix.ts';
 import { deploymentKeyOf } from './deployment-key.ts';
-import type { Edge } from './edge.ts';
+import { type Edge, RENEW_EVERY_MS } from './edge.ts';
 import { EndedSessions } from './ended-sessions.ts';
 import { ExplainTokens } from './explain-tokens.ts';
 import { type FallbackSources, loadFallback, reportFallback } from './fallback-snapshot.ts';
@@ -222,6 +225,9 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     closedClients: new ClosedClients(env.ROUNDEL_CLOSED_CLIENTS),
     urls,
     waits,
+    misses: isSupervised ? new Turnstile(waits, now) : null,
+    renewals: new Heartbeats(now, RENEW_EVERY_MS),
+    backlogReports: new Heartbeats(now, WAITING_MS),
     invalidations: new PendingInvalidations(),
     copyFreshness: new CopyFreshness(),
     grace: new Grace(),

@@ -23,7 +23,7 @@ import { RoundTrip } from '../../core/round-trip.ts';
 import type { DirectoryRpc, ShardMap } from '../../durable-objects/interfaces/directory.ts';
 import { ELECTION_MS_MAX, winsElection } from '../../runtime/election.ts';
 import type { Background } from '../../runtime/waiting.ts';
-import type { Waits } from '../../runtime/waits.ts';
+import type { Cancellable, Waits } from '../../runtime/waits.ts';
 import type { NewestAsOf } from '../shards/shard-clients.ts';
 import { type EdgeSnapshot, merge, numbersOf, updateFrom } from './edge-snapshot.ts';
 import { FALLBACK_MS_MAX, type Fallback } from './fallback-snapshot.ts';
@@ -96,7 +96,7 @@ interface SnapshotCaller {
    * Null unless the request is to be routed. Only such a request follows `staleness.configMs`, and uses the data
    * center's cache.
    */
-  readonly request: CacheUser | null;
+  readonly request: (CacheUser & Cancellable) | null;
 }
 
 /** A caller's access to the data center's cache. */
@@ -338,7 +338,7 @@ export class SnapshotSource {
   ): Promise<void> {
     const { now, waits } = this.#deps;
     const deadlineAt = now() + limitMs;
-    const wait = waits.join(this);
+    const wait = waits.join(this, caller.request);
     while (!isDone() && now() < deadlineAt) {
       this.#startCheck(caller);
       const untilAt = dueAt() > now() ? Math.min(dueAt(), deadlineAt) : deadlineAt;

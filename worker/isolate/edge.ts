@@ -19,6 +19,8 @@ import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts
 import type { HealthMonitorRpc } from '../../durable-objects/interfaces/health-monitor.ts';
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import type { TelemetryRpc } from '../../durable-objects/interfaces/telemetry.ts';
+import type { Heartbeats } from '../../runtime/heartbeats.ts';
+import type { Turnstile } from '../../runtime/turnstile.ts';
 import type { Waits } from '../../runtime/waits.ts';
 import type { ShardClients } from '../shards/shard-clients.ts';
 import type { AccessLog } from '../telemetry/access-log.ts';
@@ -62,6 +64,12 @@ export interface Edge {
   readonly closedClients: ClosedClients;
   readonly urls: UrlStates;
   readonly waits: Waits;
+  /** Self-hosted: paces the fetches that fill the cache, so that thousands are not in memory at once. */
+  readonly misses: Turnstile | null;
+  /** Renews permits and leases. */
+  readonly renewals: Heartbeats;
+  /** Lets attempts say that they still wait for their backend. */
+  readonly backlogReports: Heartbeats;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;
@@ -93,3 +101,6 @@ export interface Edge {
   readonly backupDriver: () => BackupDriverRpc;
   readonly telemetryObject: () => TelemetryRpc;
 }
+
+/** Well below the TTL of a permit, and that of a lease (core/replication/state/limits). */
+export const RENEW_EVERY_MS = 1_500;

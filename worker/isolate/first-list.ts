@@ -4,7 +4,7 @@ import type { Pool } from '../../core/config/schema/schema.ts';
 import { withDiscoveredBackends } from '../../core/discovery/discovered-backends.ts';
 import { FIRST_LIST_MS } from '../../core/discovery/lookup-state.ts';
 import { isInRotation } from '../../core/in-rotation.ts';
-import { type Background, sleep } from '../../runtime/waiting.ts';
+import type { Background } from '../../runtime/waiting.ts';
 import type { Edge } from './edge.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 
@@ -24,7 +24,7 @@ export function needsFirstList(snapshot: EdgeSnapshot, pool: string): boolean {
 
 /** Returns `snapshot` with the pool's list, or unchanged if none comes in time. */
 export async function withFirstList(
-  edge: Pick<Edge, 'snapshots' | 'now'>,
+  edge: Pick<Edge, 'snapshots' | 'now' | 'waits'>,
   background: Background,
   snapshot: EdgeSnapshot,
   name: string,
@@ -33,16 +33,22 @@ export async function withFirstList(
   if (pool === undefined || !lacksList(snapshot, name)) return snapshot;
   const deadlineAt = deadlines.get(pool) ?? edge.now() + FIRST_LIST_MS;
   deadlines.set(pool, deadlineAt);
-  for (;;) {
-    const latest = edge.snapshots.peek() ?? snapshot;
-    if (!lacksList(latest, name)) {
-      // The request keeps the version by which it was routed.
-      const { members = {}, health } = latest;
-      if (latest.version === snapshot.version) return latest;
-      return { ...snapshot, members, health, config: withDiscoveredBackends(snapshot.config, members) };
+  // A new snapshot wakes this queue.
+  const wait = edge.waits.join(edge.snapshots);
+  try {
+    for (;;) {
+      const latest = edge.snapshots.peek() ?? snapshot;
+      if (!lacksList(latest, name)) {
+        // The request keeps the version by which it was routed.
+        const { members = {}, health } = latest;
+        if (latest.version === snapshot.version) return latest;
+        return { ...snapshot, members, health, config: withDiscoveredBackends(snapshot.config, members) };
+      }
+      if (edge.now() >= deadlineAt) return snapshot;
+      edge.snapshots.refresh(background);
+      await wait.pause(POLL_MS, deadlineAt);
     }
-    if (edge.now() >= deadlineAt) return snapshot;
-    edge.snapshots.refresh(background);
-    await sleep(POLL_MS);
+  } finally {
+    wait.leave();
   }
 }

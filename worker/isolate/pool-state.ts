@@ -8,7 +8,6 @@ import { ExtraWorkBudget } from '../../core/load-balancing/attempts/extra-work-b
 import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
 import { RefusalShares } from '../../core/load-balancing/attempts/refusal-shares.ts';
 import { RetryBudget } from '../../core/load-balancing/attempts/retry-budget.ts';
-import { WaitQueue } from '../../core/load-balancing/attempts/wait-queue.ts';
 import type { BackendRecords } from '../../core/load-balancing/backend/backend-records.ts';
 import { CircuitBreaker } from '../../core/load-balancing/health/circuit-breaker.ts';
 import { OutlierDetector } from '../../core/load-balancing/health/outlier-detector.ts';
@@ -44,8 +43,8 @@ export interface PoolState {
   readonly hedgeDelay: HedgeDelay;
   /** How often each backend sheds load. Only counted in pools with `refusals`. */
   readonly refusalShares: RefusalShares;
-  /** The queue of requests that wait for a permit. */
-  readonly waiting: WaitQueue;
+  /** The subject for which requests queue when they need a permit (runtime/waits.ts). */
+  readonly permits: object;
   /** The requests that wait for a backend to return. */
   readonly awaiting: ExpiringPermits;
   readonly events: EventThrottle;
@@ -71,7 +70,7 @@ export function newPoolState({ outlier, retryBudget }: Pool, random: Random): Po
     extraWork: new ExtraWorkBudget(),
     hedgeDelay: new HedgeDelay(),
     refusalShares: new RefusalShares(),
-    waiting: new WaitQueue(),
+    permits: {},
     awaiting: new ExpiringPermits(),
     events: new EventThrottle(),
     mirrors: new ExpiringPermits(),

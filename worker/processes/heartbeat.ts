@@ -3,6 +3,7 @@
 // (graceful shutdown). A PATCH announces a restart, and a PUT prepares for its drain. GET and DELETE are for cache-shards.ts.
 
 import { beginDrain } from '../../runtime/drain.ts';
+import { processLag } from '../../runtime/process-lag.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
 import { LINE_BATCH_MS } from '../telemetry/batched-lines.ts';
@@ -35,6 +36,8 @@ export function handleHeartbeat(
     expectHandover();
     return new Response();
   }
+  const sentAt = request.headers.get('roundel-sent-at');
+  if (sentAt !== null) processLag.recordHeartbeat(Number(sentAt), edge.now());
   const { readable, writable } = new IdentityTransformStream();
   const listen = async () => {
     if ((await request.arrayBuffer()).byteLength > 0) {

@@ -1,5 +1,5 @@
 // Buffers an origin's response body on its way into the cache, so that the coalesced requests of this isolate (its
-// readers) can each stream it at their own speed. Each reader polls it with its own timers, so no request depends on
+// readers) can each stream it at their own speed. Each reader has timers of its own, so no request depends on
 // another. A slow reader that pins memory is directed to the shard or the origin for the rest, and keeps its position
 // until it has found a source. If the fetching request is cancelled, a reader takes over.
 import type { Pressure, Reservation } from '../../memory-budget.ts';

@@ -17,7 +17,7 @@ const ENTRIES_MAX = 64;
 /** A large body is popular if it is hit again before this many others are. */
 const LARGE_BODIES_MAX = 128;
 const CODINGS_MAX = 4;
-/** Every waiting request polls more often than this. */
+/** Every waiting request polls more often than this, unless it has recorded a delay. */
 const IDLE_MS = 2_000;
 const TASK_MS_MAX = 60_000;
 export const RETRY_DELAY_MS = 10_000;

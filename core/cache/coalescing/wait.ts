@@ -1,5 +1,5 @@
 // Request coalescing as one request sees it: `step` decides what it does next, and wait-loop.ts performs that. Requests
-// poll plain data with their own timers, because another request's promise would hang if the runtime cancelled that one.
+// share only plain data, because another request's promise would hang if the runtime cancelled that one.
 //
 // A request may use a fetch of its isolate that began after it arrived, or of which the shard has since confirmed that
 // no purge overtook it. The response of another isolate's fetch is read from the shard like any stored one.
@@ -121,7 +121,8 @@ export function step(waiter: Waiter, event: WaitEvent, nowMs: number): WaitActio
     enter(waiter).holder = { token: null, overdueAt, overtakeAt: Infinity, staleAt: Infinity };
   }
   const action = (event.type === 'miss' ? onMiss(waiter, event, nowMs) : null) ?? poll(waiter, nowMs);
-  if (action.type === 'sleep' || action.type === 'watch') waiter.url.polledAt = nowMs;
+  if (action.type === 'sleep' || action.type === 'watch')
+    waiter.url.polledAt = Math.max(waiter.url.polledAt, nowMs);
   if (action.type === 'fetch') waiter.fetching = action;
   const { flight } = waiter;
   if (flight?.leader === waiter.ticket && action.type !== 'look-up' && action.type !== 'watch')
@@ -285,13 +286,15 @@ function isWorthWaitingHere(waiter: Waiter, nowMs: number): boolean {
 /** True if the request neither waits for another's fetch, nor lets others wait for its own. */
 function isFutile(waiter: Waiter, nowMs: number): boolean {
   const verdict = verdictFor(waiter.url.verdicts, waiter.request, nowMs, waiter.arrivedAt);
-  // A request that gave up before the fetch does would only join the same queue at the origin.
-  const waitMsMax = waiter.timeoutMs + PATIENCE_MAX * waiter.urls.patienceMs;
   if (isUnshared(verdict)) waiter.outcome = verdict.outcome;
-  else if (nowMs - waiter.arrivedAt >= waitMsMax) waiter.outcome = 'timed-out';
+  else if (nowMs >= timeoutAt(waiter)) waiter.outcome = 'timed-out';
   else return !waiter.mayWait || waiter.missedHere >= waiter.fetchesMax;
   return true;
 }
+
+/** A request that gave up before the fetch does would only join the same queue at the origin. */
+const timeoutAt = ({ arrivedAt, timeoutMs, urls }: Waiter): number =>
+  arrivedAt + timeoutMs + PATIENCE_MAX * urls.patienceMs;
 
 function givesUp(waiter: Waiter, nowMs: number): boolean {
   if (isFutile(waiter, nowMs)) return true;
@@ -321,11 +324,22 @@ const hasLeader = ({ leader, leaderSeenAt }: Flight, nowMs: number): boolean =>
   leader !== 0 && nowMs - leaderSeenAt < LEADER_TIMEOUT_MS;
 
 export const PAUSE_MS = 50;
-/** Limits how often all requests of a flight poll together, except that each one polls at least once a second. */
-const POLLS_PER_MS = 15;
 
-/** The time until the next poll. It grows with the wait, and if very many requests wait. */
-export function pauseMs({ flight, ticket, arrivedAt }: Waiter, nowMs: number): number {
-  const crowdMs = flight === null || flight.leader === ticket ? 0 : flight.arrivals / POLLS_PER_MS;
-  return Math.ceil(Math.max(Math.min(PAUSE_MS, 4 + (nowMs - arrivedAt) / 4), Math.min(1_000, crowdMs)));
+/** The time until the next poll, unless the request is woken. It grows with the wait. */
+export function pauseMs({ arrivedAt }: Waiter, nowMs: number): number {
+  return Math.ceil(Math.min(PAUSE_MS, 4 + (nowMs - arrivedAt) / 4));
+}
+
+/** When the request must poll however many others wait, because it may then stop waiting. */
+export function deadlineOf(waiter: Waiter, nowMs: number): number {
+  const { staleAt = Infinity, overdueAt = Infinity } = waiter.flight?.holder ?? {};
+  return Math.min(...[timeoutAt(waiter), staleAt, overdueAt].filter((at) => at > nowMs));
+}
+
+export const isLeader = ({ flight, ticket }: Waiter): boolean => flight?.leader === ticket;
+
+/** Keeps a request whose next poll is delayed from counting as cancelled. */
+export function recordDelay(waiter: Waiter, untilAt: number): void {
+  waiter.url.polledAt = Math.max(waiter.url.polledAt, untilAt);
+  if (waiter.flight && isLeader(waiter)) waiter.flight.leaderSeenAt = untilAt;
 }

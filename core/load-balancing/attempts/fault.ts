@@ -52,6 +52,9 @@ export class ClientProgress {
   }
 }
 
+/** An edge that reads its sockets late causes these itself. Backends close the connections that it leaves waiting. */
+export const SYMPTOMS_OF_LAG: readonly Symptom[] = ['closed', 'timeout', 'bad-body'];
+
 /** `hasLeft`: the client has disconnected. O(1). */
 export function faultOf(symptom: Symptom, client: ClientProgress, hasLeft: boolean, nowMs: number): Fault {
   if (symptom === 'no-connection') return 'backend';

@@ -167,6 +167,13 @@ const UNSHARED: Scenario[] = [
     limits: { fetches: 1, waitMs: 500 },
   },
   {
+    name: 'nobody waits for the lease of a fill that was refused',
+    origin: () => page(),
+    incidents: [{ type: 'fills refused', atMs: 0 }],
+    visits: [one(anonymous, 0), one(anonymous, RENDER_MS + 700)],
+    limits: { fetches: 2, waitMs: RENDER_MS },
+  },
+  {
     name: 'a page that turns into a login redirect',
     origin: (request) => (request.atMs < 0 ? page(RENDER_MS, BRIEF) : redirect(request)),
     visits: [aMinuteAgo(anonymous), ...crowd(6, anonymous)],

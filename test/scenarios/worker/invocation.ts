@@ -5,6 +5,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 /** Cloudflare's limit for `waitUntil`. */
 const BACKGROUND_MS = 30_000;
 
+const withResolvers = Promise.withResolvers.bind(Promise);
 const invocations = new AsyncLocalStorage<Invocation>();
 
 export const currentInvocation = (): Invocation | undefined => invocations.getStore();
@@ -36,6 +37,15 @@ export class Invocation {
       setTimeout: owned(setTimeout, clearTimeout),
       setInterval: owned(setInterval, clearInterval),
     });
+    // The runtime does not continue a request that has ended when another one wakes it.
+    Promise.withResolvers = <T>() => {
+      const [owner, resolvers] = [currentInvocation(), withResolvers<T>()];
+      if (owner === undefined) return resolvers;
+      return {
+        ...resolvers,
+        resolve: (value: T | PromiseLike<T>) => void (owner.#isKilled || resolvers.resolve(value)),
+      };
+    };
   }
 
   run<R>(handler: (context: ExecutionContext) => R): R {

@@ -65,6 +65,7 @@ class Play {
   readonly #freeAt: number[] = [];
   #shared: Isolate | undefined;
   #isShardDown = false;
+  #refusesFills = false;
 
   constructor(cell: Cell, env: Env, startAt: number, tracesCalls: boolean) {
     const { route = 'pages' } = cell.scenario;
@@ -170,6 +171,7 @@ class Play {
   async #cause({ type, atMs }: Incident): Promise<void> {
     if (type === 'slices lost') this.#slices.clear();
     else if (type === 'shard down') this.#isShardDown = true;
+    else if (type === 'fills refused') this.#refusesFills = true;
     else
       await this.#purge(
         `purge-${atMs}`,
@@ -232,6 +234,8 @@ class Play {
       return travel(HOME, () =>
         Promise.reject(Object.assign(new Error('Network connection lost.'), { retryable: true })),
       );
+    if (this.#refusesFills && textOf(call.args).includes('"type":"fill"'))
+      throw Object.assign(new Error('Durable Object is overloaded.'), { overloaded: true });
     const result = await deliverCall(call);
     if (this.#tracesCalls) this.#log(`  < ${call.method} ${textOf(result)}`);
     return result;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { CHECK_INTERVAL_MS } from '../../../local/supervision/hang-detector.ts';
+import { HEARTBEAT_INTERVAL_MS } from '../../../core/overload/process-lag.ts';
 import { Lifecycle } from '../../../local/supervision/lifecycle.ts';
 import { Supervisor } from '../../../local/supervision/supervisor.ts';
 import type { RunningWorkerd } from '../../../local/workerd/run-workerd.ts';
@@ -75,7 +75,7 @@ async function supervise(...processes: ReturnType<typeof processOn>[]) {
     heartbeats.close().closeAllConnections();
   });
   await supervisor.start();
-  const check = () => void vi.advanceTimersByTime(CHECK_INTERVAL_MS);
+  const check = () => void vi.advanceTimersByTime(HEARTBEAT_INTERVAL_MS);
   return {
     called,
     check,

@@ -1,8 +1,8 @@
-// Lets a request that has reached no backend wait for one to return (core/load-balancing/backend/restarts.ts). It
-// polls the isolate's state with its own timer, since a promise that another request resolves can hang.
+// Lets a request that has reached no backend wait for one to return (core/load-balancing/backend/restarts.ts). The
+// head of the queue polls, and each request that leaves wakes the next.
 import { isWorthTrying } from '../../../core/load-balancing/backend/record.ts';
 import { longOutageAt } from '../../../core/load-balancing/backend/restarts.ts';
-import { sleep, within } from '../../../runtime/waiting.ts';
+import { RESERVATION_TTL_MS } from '../../../core/memory-budget.ts';
 import { availabilityOf, isRestarting } from '../../isolate/backend-condition.ts';
 import { withLatestBackends } from '../../isolate/edge-snapshot.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -17,9 +17,7 @@ import { acquirePermit, type Permit } from './permit.ts';
 const WAITING_MAX = 2_000;
 /** About what a waiting request holds besides its body. */
 const REQUEST_BYTES = 8_192;
-/** Polling slows down as the crowd grows, which also spreads its arrival at a backend that has just started. */
 const POLL_MS = 50;
-const POLL_MS_PER_REQUEST = 0.25;
 
 export interface Destination {
   readonly permit: Permit;
@@ -92,14 +90,14 @@ export async function awaitBackend(
   if (awaiting.count(edge.now()) >= WAITING_MAX || memory.pressure !== 'none') return null;
   if (!memory.resize(REQUEST_BYTES + bodyBytes)) return null;
   const leave = awaiting.acquire(edge.now(), waitMs);
+  const wait = edge.waits.join(awaiting, ctx.isFetchShared ? null : request);
   try {
     while (edge.now() < untilAt && !isLongOutage(ctx, pool, waitMs, edge.now())) {
-      const pollMs = POLL_MS + POLL_MS_PER_REQUEST * awaiting.count(edge.now());
-      await sleep(Math.min(pollMs, untilAt - edge.now()));
+      await wait.pause(POLL_MS, Math.min(untilAt, edge.now() + RESERVATION_TTL_MS / 3));
       memory.renew();
       const latest = edge.snapshots.forRouting(request, ctx.executionCtx, edge.now());
       // The Directory is slow during a restart of Roundel, and a close is noticed only while requests keep checking.
-      while (latest instanceof Promise && (await within(Promise.all([latest]), pollMs)) === null)
+      while (latest instanceof Promise && (await wait.race(Promise.all([latest]), POLL_MS)) === null)
         if (checkAbandoned(ctx)) return null;
       ctx.snapshot = withLatestBackends(ctx.snapshot, await latest);
       pool = edge.pools.get(ctx.snapshot, home.name) ?? pool;
@@ -112,6 +110,7 @@ export async function awaitBackend(
     }
     return null;
   } finally {
+    wait.leave();
     leave();
     memory.release();
   }

@@ -61,7 +61,7 @@ export async function fetchOrigin(
     isOnce: notRepeatableReason !== null,
     deadlineAt: startedAt + pool.config.timeouts.totalMs,
   };
-  const first = mustWait(pool, startedAt) ? null : acquirePermit(ctx, pool, [], startedAt);
+  const first = mustWait(ctx, pool) ? null : acquirePermit(ctx, pool, [], startedAt);
   let permit = first === null || isFull(pool, first) ? await waitForPermit(ctx, pool) : first;
   const attempts = new Attempts(ctx, pool, outbound, notRepeatableReason, mayWait);
   if (permit.type !== 'backend') {

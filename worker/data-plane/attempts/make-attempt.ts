@@ -143,12 +143,11 @@ export async function makeAttempt(
       controller.abort();
       return;
     }
-    limit.reset(Math.min(leftMs, WAITING_MS));
     if (slow === null) {
       markLongRunning();
       slow = new SlowAttempt(ctx, pool, backend, startedAt, controller);
     }
-    slow.watch(limitMs, isOnce);
+    limit.reset(Math.min(leftMs, slow.watch(limitMs, isOnce)));
   };
   const limit = new TimeLimit(edge.now, () => onTimeout());
   limit.reset(isWatched ? Math.min(WAITING_MS, connectProbeDelayMs(limitMs)) : limitMs);

@@ -70,7 +70,12 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
   const controller = new AbortController();
   const requestedAt = edge.now();
   const era = enterCircuit(ctx, pool, backend, requestedAt);
-  const permit = trackInFlight(backend, controller, requestedAt, edge.now);
+  const permit = trackInFlight(
+    { edge, request: controller, executionCtx: ctx.executionCtx },
+    pool,
+    backend,
+    requestedAt,
+  );
   permit.markLongRunning();
   try {
     const sent = sendToOrigin({

@@ -22,7 +22,7 @@ export function acquirePermit(
   nowMs: number,
 ): PermitResult {
   const choice = chooseBackend(ctx, pool, avoided, nowMs, ctx.state.record);
-  return choice.type === 'backend' ? permitFor(ctx, choice, nowMs) : choice;
+  return choice.type === 'backend' ? permitFor(ctx, pool, choice, nowMs) : choice;
 }
 
 /** Returns null if no backend may be tried. */
@@ -52,7 +52,7 @@ export function acquirePermitAfterRefusal(
 ): Permit | null {
   const choice = chooseBackend(ctx, pool, tried, nowMs, ctx.state.record, true);
   if (choice.type !== 'backend' || choice.panic !== null) return null;
-  return permitFor(ctx, choice, nowMs);
+  return permitFor(ctx, pool, choice, nowMs);
 }
 
 /** Acquires a permit for a hedge if a backend has not been tried yet. Only then does it use the retry budget. */
@@ -71,9 +71,14 @@ export function acquireAlternativePermit(
     record?.hedgeHeldBack(hasBackend ? 'budget' : 'no-backend');
     return null;
   }
-  return permitFor(ctx, choice, nowMs);
+  return permitFor(ctx, pool, choice, nowMs);
 }
 
-function permitFor(ctx: RequestContext, choice: Extract<Choice, { type: 'backend' }>, nowMs: number): Permit {
-  return { ...choice, acquiredAt: nowMs, ...trackInFlight(choice.backend, ctx.request, nowMs, ctx.edge.now) };
+function permitFor(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  choice: Extract<Choice, { type: 'backend' }>,
+  nowMs: number,
+): Permit {
+  return { ...choice, acquiredAt: nowMs, ...trackInFlight(ctx, pool, choice.backend, nowMs) };
 }

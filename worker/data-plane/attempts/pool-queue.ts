@@ -1,8 +1,5 @@
 // A FIFO queue for a pool whose backends are all at their concurrency limit, bounded in length and time, and the errors
-// for requests that get no backend. A waiting request polls for a permit (a slot at a backend) with its own timer,
-// since a promise that another request resolves can hang.
-import { pauseMs } from '../../../core/load-balancing/attempts/wait-queue.ts';
-import { sleep } from '../../../runtime/waiting.ts';
+// for requests that get no backend. The release of a permit (a slot at a backend) wakes the head of the queue.
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { Choice } from '../pools/choose-backend.ts';
 import type { EdgeError } from '../request/edge-error.ts';
@@ -11,14 +8,17 @@ import { checkAbandoned } from './abandoned.ts';
 import { acquirePermit, type PermitResult } from './permit.ts';
 import { reportOverloaded } from './pool-events.ts';
 
+/** Nothing wakes a request when a permit expires, a backend returns or its client leaves. */
+const POLL_MS = 50;
+
 export type QueueResult =
   | PermitResult
   /** `queue-full` at once, or `waited-in-vain` after the time limit or when the client has left. */
   | { readonly type: 'overloaded'; readonly reason: 'queue-full' | 'waited-in-vain' };
 
 /** True if other requests wait already: a new one must not pass them. */
-export function mustWait({ config, state }: RuntimePool, nowMs: number): boolean {
-  return config.queue.max > 0 && state.waiting.length(nowMs) > 0;
+export function mustWait({ edge }: RequestContext, { config, state }: RuntimePool): boolean {
+  return config.queue.max > 0 && edge.waits.count(state.permits) > 0;
 }
 
 /** True if the pool has a queue and all backends are at capacity, so that the request should wait for a permit. */
@@ -34,30 +34,28 @@ export function isFull({ config }: RuntimePool, choice: Choice): boolean {
 export async function waitForPermit(ctx: RequestContext, pool: RuntimePool): Promise<QueueResult> {
   const { edge } = ctx;
   const { max, timeoutMs } = pool.config.queue;
-  const { waiting } = pool.state;
+  const { permits } = pool.state;
   const joinedAt = edge.now();
-  const ahead = waiting.length(joinedAt);
-  const ticket = waiting.join(max, joinedAt);
+  const ahead = edge.waits.count(permits);
   const finish = <T extends QueueResult>(waited: T): T => {
     const end =
       waited.type === 'backend' ? 'got-place' : waited.type === 'overloaded' ? waited.reason : waited.type;
     ctx.state.record?.recordQueueWait({ ahead, ms: edge.now() - joinedAt, end });
     return waited;
   };
-  if (ticket === null) return finish({ type: 'overloaded', reason: 'queue-full' });
+  if (ahead >= max) return finish({ type: 'overloaded', reason: 'queue-full' });
+  const wait = edge.waits.join(permits, ctx.isFetchShared ? null : ctx.request);
   try {
     while (!checkAbandoned(ctx)) {
       const nowMs = edge.now();
-      const position = waiting.positionOf(ticket, nowMs);
-      const choice = position === 0 ? acquirePermit(ctx, pool, [], nowMs) : null;
+      const choice = wait.isHead() ? acquirePermit(ctx, pool, [], nowMs) : null;
       if (choice !== null && !isFull(pool, choice)) return finish(choice);
-      const leftMs = joinedAt + timeoutMs - nowMs;
-      if (leftMs <= 0) break;
-      await sleep(Math.min(pauseMs(position), leftMs));
+      if (nowMs >= joinedAt + timeoutMs) break;
+      await wait.pause(POLL_MS, joinedAt + timeoutMs);
     }
     return finish({ type: 'overloaded', reason: 'waited-in-vain' });
   } finally {
-    waiting.leave(ticket);
+    wait.leave();
   }
 }
 

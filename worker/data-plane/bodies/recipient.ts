@@ -1,6 +1,7 @@
 // Types for a client that reads a body shared by coalesced requests. If the client falls too far behind, or the shared
 // fetch is lost, its request gets the same body from another source. ../cache/coalescing/resume-body.ts implements that.
 import type { AlternateSource, Reader, SharedBody } from '../../../core/cache/coalescing/shared-body.ts';
+import type { Waits } from '../../../runtime/waits.ts';
 import type { BodySource } from './body-source.ts';
 import type { Client } from './download.ts';
 
@@ -10,6 +11,8 @@ export interface ResumedBody {
 }
 
 export interface Recipient extends Client {
+  /** Readers wait here for more of the body. */
+  readonly waits: Waits;
   /**
    * Opens the body from another source, at the reader's position. Returns null if the response has changed or is
    * unavailable.

@@ -31,6 +31,11 @@ export async function relayFill(
   /** After a long stall of this request, a reader may have presumed the fetch lost and taken over. */
   const isTakenOver = (): boolean => body.fetcher !== fetcher;
 
+  function wakeReaders(): void {
+    arrived.wake();
+    client.waits.wakeAll(body);
+  }
+
   /** Cancels a fetch that serves neither the cache nor a reader. */
   function isWanted(): boolean {
     isAbandoned ||= isTakenOver() || ((keep.endsWithReaders || !body.isKept) && !body.hasLiveReaders(now()));
@@ -62,7 +67,7 @@ export async function relayFill(
       if (piece.type === 'cut') return download.isBroken ? CLIENT_LEFT : piece;
       body.add(piece.bytes);
       body.fetchHeartbeat(now());
-      arrived.wake();
+      wakeReaders();
       if (body.isKept) keep.onProgress();
       await waitForCapacity();
       if (isHandedOver) return null;
@@ -84,7 +89,7 @@ export async function relayFill(
     isWanted();
   }, HEARTBEAT_MS);
   try {
-    const end = await receive();
+    const end = await receive().finally(() => clearInterval(heartbeat));
     if (end === null) return false;
     if (end.type === 'cut') {
       if (!isTakenOver()) body.truncate(end.reason === 'origin-silent');
@@ -92,13 +97,12 @@ export async function relayFill(
     }
     // The fill starts before the client's stream ends, so that the client's next request finds it.
     const ended = onEnd(end);
-    arrived.wake();
+    wakeReaders();
     await ended;
     return true;
   } finally {
-    clearInterval(heartbeat);
     if (!isTakenOver()) body.close();
-    arrived.wake();
+    wakeReaders();
     await sent;
   }
 }

@@ -9,8 +9,10 @@ import { takeOver } from './take-over.ts';
 
 /** How often a reader signals that it is alive, and checks whether it is blocking other readers. */
 const HEARTBEAT_MS = 250;
+/** A reader is not woken for this long after a piece, so that it takes a fast body in few writes. */
 const FIRST_PAUSE_MS = 2;
-const PAUSE_MAX_MS = 32;
+/** Even in a crowd, a reader must signal this often that it is alive. */
+const PAUSE_MAX_MS = 5_000;
 
 /**
  * Sends a body, or a range of it, that another request is fetching. If the origin's body is truncated, this one is
@@ -32,20 +34,24 @@ export class SharedBodyReader {
     const bytes = range === null ? this.#body.lengthBytes : rangeBytes(range);
     const download = new Download(client, bytes);
     this.#reader.at = range?.first ?? 0;
-    let pauseMs = FIRST_PAUSE_MS;
+    let isFlowing = true;
+    const now = this.#now;
+    const wait = client.waits.join(this.#body);
+    download.onBreak(() => wait.wake());
     const sending = sendShared(this.#body, this.#reader, download, {
       client,
-      now: this.#now,
+      now,
+      isWaitTimed: true,
       async waitForMore() {
-        await sleep(pauseMs);
-        pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+        await (isFlowing ? sleep(FIRST_PAUSE_MS) : wait.pause(HEARTBEAT_MS, now() + PAUSE_MAX_MS));
+        isFlowing = false;
       },
       onTaken() {
-        pauseMs = FIRST_PAUSE_MS;
+        isFlowing = true;
       },
       endsAt: range === null ? null : range.last + 1,
     });
-    client.executionCtx.waitUntil(sending);
+    client.executionCtx.waitUntil(sending.then(() => wait.leave()));
     return download.readable;
   }
 
@@ -60,6 +66,8 @@ export interface SendOptions {
   now(): number;
   /** Resolves when there may be more to send. */
   waitForMore(): Promise<void>;
+  /** `waitForMore` resolves within `PAUSE_MAX_MS`, so no other timer need run meanwhile. */
+  readonly isWaitTimed?: boolean;
   /** Called when the client has taken a piece. */
   onTaken(): void;
   /** Where to stop; null = at the body's end. */
@@ -99,7 +107,7 @@ async function sendBuffered(
   body: SharedBody,
   reader: Reader,
   download: Download,
-  { now, waitForMore, onTaken, client, isHandedOver }: SendOptions,
+  { now, waitForMore, isWaitTimed, onTaken, client, isHandedOver }: SendOptions,
   endsAt: number,
 ): Promise<ResumedBody | null> {
   // A paused client's write stays pending, so a timer switches its reader to another source.
@@ -110,14 +118,20 @@ async function sendBuffered(
     else body.leave(reader);
     return resumed;
   };
-  const timer = setInterval(() => {
+  let stopRepeating = null as (() => void) | null;
+  const stopTimer = (): void => {
+    stopRepeating?.();
+    stopRepeating = null;
+    reader.strikes = 0;
+  };
+  const heartbeat = (): void => {
     body.readerHeartbeat(reader, now());
     const move = moving === null && reader.at < endsAt ? body.nextAlternateSource(reader) : null;
     if (move !== null) moving = moveTo(move);
     if (moving !== null || !body.chargeStall(reader, HEARTBEAT_MS)) return;
     download.abort('the client is too slow for a coalesced response, and the response has changed');
     body.leave(reader);
-  }, HEARTBEAT_MS);
+  };
   // The body may be freed while a write is pending, so each write is from a copy.
   let copy = new Uint8Array(0);
   try {
@@ -127,6 +141,8 @@ async function sendBuffered(
         return resumed;
       body.readerHeartbeat(reader, now());
       const piece = body.bytesFrom(reader.at)?.subarray(0, Math.min(endsAt - reader.at, WRITE_BYTES_MAX));
+      if (piece === undefined && isWaitTimed) stopTimer();
+      else stopRepeating ??= client.waits.repeat(heartbeat, HEARTBEAT_MS, PAUSE_MAX_MS);
       if (piece !== undefined) {
         if (copy.byteLength < piece.byteLength) copy = new Uint8Array(piece.byteLength);
         copy.set(piece);
@@ -138,7 +154,7 @@ async function sendBuffered(
       else await waitForMore();
     }
   } finally {
-    clearInterval(timer);
+    stopTimer();
     body.leave(reader);
   }
 }

@@ -24,7 +24,7 @@ async function fetchAgain(body: SharedBody, client: Recipient, now: () => number
   try {
     resumed = await client.refetch(body).catch(() => null);
     if (resumed !== null && (await catchUp(body, resumed.source)))
-      await append(body, resumed.source, isWanted, now);
+      await append(body, resumed.source, client, isWanted, now);
   } finally {
     clearInterval(heartbeat);
     resumed?.source.cancel();
@@ -32,6 +32,7 @@ async function fetchAgain(body: SharedBody, client: Recipient, now: () => number
     // A fetch may fail only because its client has left. The body is then lost again, and the next reader tries.
     const isLeftToOthers = resumed === null && client.signal.aborted && isWanted();
     if (body.fetcher === fetcher && !isLeftToOthers) body.close();
+    client.waits.wakeAll(body);
   }
 }
 
@@ -53,6 +54,7 @@ async function catchUp(body: SharedBody, source: BodySource): Promise<boolean> {
 async function append(
   body: SharedBody,
   source: BodySource,
+  { waits }: Recipient,
   isWanted: () => boolean,
   now: () => number,
 ): Promise<void> {
@@ -63,6 +65,7 @@ async function append(
     if (piece.type === 'end') return void body.finish();
     body.add(piece.bytes);
     body.fetchHeartbeat(now());
+    waits.wakeAll(body);
     for (let pauseMs = 1; isWanted() && body.applyBackpressure(now()) === 'wait'; ) {
       await sleep(pauseMs);
       pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX);

@@ -6,6 +6,7 @@ import { connect } from 'cloudflare:sockets';
 import { type ConnectProbeDependencies, probeConnection } from '../../../core/origins/connect-probe.ts';
 import { type Diagnosis, findCause } from '../../../core/origins/failure-cause.ts';
 import { openMsOf } from '../../../core/origins/transport.ts';
+import { isSilentByLag } from '../../../runtime/process-lag.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 
@@ -63,6 +64,7 @@ export async function probeIsUnresponsive(
   return (
     lastProbe !== null &&
     lastProbe.probe === 'silent' &&
+    !isSilentByLag(lastProbe.probe, now()) &&
     lastProbe.at > Math.max(startedAt, record().respondedAt)
   );
 }

@@ -1,6 +1,7 @@
 // Finds out what a failed attempt says about its backend's reachability, and records that.
 import { hadConnection } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
+import { isSilentByLag } from '../../../runtime/process-lag.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -22,6 +23,7 @@ export async function explainFailure(
   const { code, detail, status, reach } = failure;
   const { request } = ctx;
   const failedAt = ctx.edge.now();
+  if (isSilentByLag(failure.probe, failedAt)) return failure;
   const recordDown = (isRefused: boolean): void => {
     recordConnectFailure(ctx, pool, backend, isRefused, failedAt);
     reportUnreachable(ctx, pool, backend);
@@ -36,6 +38,7 @@ export async function explainFailure(
     return failure;
   }
   const { probe, cause } = await diagnoseFailure(backend, detail, limitMs, ctx.edge.now);
+  if (isSilentByLag(probe, ctx.edge.now())) return failure;
   if (probe !== 'open' && reach === undefined) recordDown(probe === 'closed');
   recordConnectProbe(ctx, pool, backend, probe);
   if (probe === 'open') return { ...failure, detail: cause };

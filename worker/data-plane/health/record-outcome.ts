@@ -10,6 +10,7 @@ import {
 import type { Fault, Symptom } from '../../../core/load-balancing/attempts/fault.ts';
 import { outageAt } from '../../../core/load-balancing/backend/record.ts';
 import { isFromPlatformCache } from '../../../core/origins/platform-cache.ts';
+import { isSilentByLag } from '../../../runtime/process-lag.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
@@ -47,7 +48,8 @@ export function attributeHead(
   sentAt: number,
   endedAt: number,
 ): AttributedHead {
-  const symptom = symptomOf(pool, end, endedAt - sentAt);
+  const isOwn = end.type === 'failed' && isSilentByLag(end.probe, endedAt);
+  const symptom = isOwn ? 'edge-limit' : symptomOf(pool, end, endedAt - sentAt);
   return { end, fault: symptom && ctx.faultOf(symptom, endedAt), sentAt, endedAt };
 }
 

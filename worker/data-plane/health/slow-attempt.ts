@@ -1,6 +1,6 @@
 // Watches an attempt that is waiting for its response headers. A frozen process is as silent as a busy one, so the attempt
 // goes on unless the host itself is down. It only lets other requests know that the backend has a backlog.
-import { SLOW_MS } from '../../../core/load-balancing/backend/timers.ts';
+import { SLOW_MS, WAITING_MS } from '../../../core/load-balancing/backend/timers.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import type { AttemptFailure } from '../origin/attempt.ts';
@@ -34,7 +34,7 @@ export class SlowAttempt {
   #failure: AttemptFailure | null = null;
   #hasEnded = false;
   #hasProbed = false;
-  #hasStalled = false;
+  #stopReporting: (() => void) | null = null;
 
   constructor(
     ctx: RequestContext,
@@ -50,23 +50,35 @@ export class SlowAttempt {
     this.#controller = controller;
   }
 
-  /** Call every `WAITING_MS`. `isOnce`: the request may not be retried. */
-  watch(limitMs: number, isOnce: boolean): void {
-    if (this.#hasEnded) return;
+  /** Returns in how many ms to call it again. `isOnce`: the request may not be retried. */
+  watch(limitMs: number, isOnce: boolean): number {
+    if (this.#hasEnded) return Number.POSITIVE_INFINITY;
+    const { edge, executionCtx, request } = this.#ctx;
+    const waitedMs = edge.now() - this.#startedAt;
+    const isSilent = this.#backend.record().respondedAt <= this.#startedAt;
+    this.#reportWaiting();
+    // The backend may have received the request over an older connection, so only one that may be retried is given up.
+    if (isSilent && !isOnce && !this.#hasProbed && waitedMs >= connectProbeDelayMs(limitMs))
+      void this.#probeHost(limitMs);
+    if (isSilent && waitedMs < STALL_MS) return WAITING_MS;
+    if (isSilent) this.#reportStall();
+    this.#stopReporting = edge.backlogReports.start(executionCtx, () => this.#reportWaiting(), request);
+    return Number.POSITIVE_INFINITY;
+  }
+
+  #reportWaiting(): void {
     const nowMs = this.#ctx.edge.now();
-    const waitedMs = nowMs - this.#startedAt;
+    const { waitingSeenAt, waitingSentAt } = this.#backend.record();
+    // Another request of a crowd has just said as much.
+    if (waitingSeenAt === nowMs && waitingSentAt >= this.#startedAt) return;
     this.#pool.state.records.apply(this.#backend.id, { type: 'waiting', sentAt: this.#startedAt }, nowMs);
     this.#pool.state.waitingAt = nowMs;
-    if (this.#backend.record().respondedAt > this.#startedAt) return;
-    // The backend may have received the request over an older connection, so only one that may be retried is given up.
-    if (!isOnce && !this.#hasProbed && waitedMs >= connectProbeDelayMs(limitMs))
-      void this.#probeHost(limitMs);
-    if (!this.#hasStalled && waitedMs >= STALL_MS) this.#reportStall();
   }
 
   /** Call when the attempt has ended. Returns the failure if it was ended here. */
   end(): AttemptFailure | null {
     this.#hasEnded = true;
+    this.#stopReporting?.();
     return this.#failure;
   }
 
@@ -83,7 +95,6 @@ export class SlowAttempt {
 
   #reportStall(): void {
     const [ctx, pool, backend] = [this.#ctx, this.#pool, this.#backend];
-    this.#hasStalled = true;
     if (
       ctx.edge.reports.isWatched(pool.name, backend.id) &&
       ctx.snapshot.ejections?.[`${pool.name}/${backend.id}`]

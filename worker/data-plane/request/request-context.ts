@@ -24,11 +24,17 @@ import { type Peer, type Visitor, visitorOf } from '../../../core/http/forwardin
 import { announcesBody } from '../../../core/http/request-limits.ts';
 import type { Target } from '../../../core/http/url/target.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
-import { type Fault, faultOf, type Symptom } from '../../../core/load-balancing/attempts/fault.ts';
+import {
+  type Fault,
+  faultOf,
+  SYMPTOMS_OF_LAG,
+  type Symptom,
+} from '../../../core/load-balancing/attempts/fault.ts';
 import type { Bookmark } from '../../../core/replication/client/bookmark.ts';
 import type { CorsDecision } from '../../../core/site-rules/cors.ts';
 import { constantHeadersOf, filledChanges } from '../../../core/site-rules/header-templates.ts';
 import { withIdentity } from '../../../core/site-rules/identity-headers.ts';
+import { processLag } from '../../../runtime/process-lag.ts';
 import type { Edge, EdgeSnapshot } from '../../isolate/edge.ts';
 import type { RuntimePool } from '../../isolate/runtime-pool.ts';
 import { fallbackInUse, splitPoolOf } from '../pools/choose-pool.ts';
@@ -310,7 +316,10 @@ export class RequestContext {
   }
 
   faultOf(symptom: Symptom, nowMs = this.edge.now()): Fault {
-    return faultOf(symptom, this.state.client, this.request.signal.aborted, nowMs);
+    const fault = faultOf(symptom, this.state.client, this.request.signal.aborted, nowMs);
+    const isOwn =
+      fault !== 'client' && SYMPTOMS_OF_LAG.includes(symptom) && processLag.explainsFailure(nowMs);
+    return isOwn ? 'edge' : fault;
   }
 
   recordAttempt(attempt: AttemptRecord): void {

@@ -5,7 +5,6 @@ import type { SliceFill } from '../../../core/cache/slices/slice-fill.ts';
 import { type Slice, type SlicedResponse, sliceAt } from '../../../core/cache/storing/slices.ts';
 import type { ByteRange } from '../../../core/http/caching/ranges.ts';
 import type { Reservation } from '../../../core/memory-budget.ts';
-import { sleep } from '../../../runtime/waiting.ts';
 import type { Download } from '../bodies/download.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { RangeFailure } from './fetch-range.ts';
@@ -165,7 +164,7 @@ export class SliceReader {
         if (next === undefined) return;
         if (next !== fill) fill = next;
         else if (waitedMs >= this.#waitMs && !fill.isAboutToHave(this.#at)) return;
-        else await sleep(Math.min(1 + waitedMs / 4, POLL_MS_MAX));
+        else await this.#ctx.edge.waits.pause(Math.min(1 + waitedMs / 4, POLL_MS_MAX));
       }
     }
   }

@@ -11,6 +11,7 @@ import {
   newWaiter,
   pauseMs,
   RANGES_APART,
+  recordDelay,
   step,
   type Waiter,
   type WaitingRequest,
@@ -108,10 +109,14 @@ describe("requests that wait for another isolate's fetch", () => {
     expect(miss(leader, { ...taken(3), timing: undefined })).toEqual({ type: 'fetch' });
   });
 
-  it('poll less often the more they are, but at least once a second', () => {
+  it('keep a leader whose poll is delayed, until that is overdue', () => {
     const { urls, leader } = crowd();
-    const pauses = Array.from({ length: 20_000 }, () => pauseMs(arrive(urls), 1_000));
-    expect([pauses[0], pauses[2_996], pauses.at(-1), pauseMs(leader, 1_000)]).toEqual([50, 200, 1_000, 50]);
+    const follower = arrive(urls);
+    recordDelay(leader, 2_000);
+    expect([2_200, 2_300].map((nowMs) => step(follower, { type: 'poll' }, nowMs).type)).toEqual([
+      'sleep',
+      'look-up',
+    ]);
   });
 });
 

@@ -34,7 +34,7 @@ it('docs/reference/api.md has the current table: run `npm run docs`', () => {
 
 it('docs/reference/operations.md has the subject and the severities of every incident', () => {
   const incidents = EVENT_TYPES.filter((type) => definitionOf(type).incident);
-  expect(incidents).toHaveLength(16);
+  expect(incidents).toHaveLength(17);
   for (const type of incidents) {
     const { severity, incident } = definitionOf(type);
     const inStatus = `\`${incident?.subject ?? 'process-N'}\`, ${incident?.severity ?? severity}`;
@@ -62,6 +62,7 @@ it('the supervisor may report these types and no others', () => {
     'file-replaced',
     'process-crashed',
     'process-hung',
+    'process-overloaded',
     'reload-failed',
     'reload-succeeded',
     'state-present',

@@ -3,7 +3,10 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { seededRandom } from '../../../../core/random.ts';
+import { Heartbeats } from '../../../../runtime/heartbeats.ts';
+import { Waits } from '../../../../runtime/waits.ts';
 import { trackInFlight } from '../../../../worker/data-plane/pools/in-flight.ts';
+import { RENEW_EVERY_MS } from '../../../../worker/isolate/edge.ts';
 import { PoolRegistry } from '../../../../worker/isolate/pool-registry.ts';
 
 const AN_HOUR = 3_600_000;
@@ -19,32 +22,41 @@ function backendWith(settings: { readonly maxInFlight?: number; readonly strateg
   const shardMap = { epoch: 1, slots: [], groups: [] };
   const known = { version: 1, healthEpoch: 1, boundSince: 0, health: {}, shardMap };
   const registry = new PoolRegistry({ random: seededRandom(1), now: Date.now, region: null });
-  const backend = registry.get({ ...known, config: parsed.config }, 'web')?.backends[0];
-  if (backend === undefined) throw new Error('There is no backend');
+  const pool = registry.get({ ...known, config: parsed.config }, 'web');
+  const backend = pool?.backends[0];
+  const edge = {
+    now: Date.now,
+    waits: new Waits(Date.now),
+    renewals: new Heartbeats(Date.now, RENEW_EVERY_MS),
+  };
+  if (!pool || !backend) throw new Error('There is no backend');
   return {
     enter() {
       const client = new AbortController();
-      return { ...trackInFlight(backend, client, 0, Date.now), client };
+      return {
+        ...trackInFlight({ edge, request: client, executionCtx: { waitUntil() {} } }, pool, backend, 0),
+        client,
+      };
     },
-    countAt(atMs: number): number {
-      vi.advanceTimersByTime(atMs - Date.now());
+    async countAt(atMs: number): Promise<number> {
+      await vi.advanceTimersByTimeAsync(atMs - Date.now());
       return registry.inFlight()[0]?.[2] ?? 0;
     },
   };
 }
 
-it('are released automatically if the runtime cancels them', () => {
+it('are released automatically if the runtime cancels them', async () => {
   const { enter, countAt } = backendWith({});
   const request = enter();
   enter();
   expect(vi.getTimerCount()).toBe(0);
-  expect(countAt(1_000)).toBe(2);
+  expect(await countAt(1_000)).toBe(2);
   request.release();
   request.release();
-  expect(countAt(1_000)).toBe(1);
-  expect(countAt(7_000)).toBe(0);
+  expect(await countAt(1_000)).toBe(1);
+  expect(await countAt(7_000)).toBe(0);
   request.markLongRunning();
-  expect(countAt(9_000)).toBe(0);
+  expect(await countAt(9_000)).toBe(0);
 });
 
 const SETTINGS = [
@@ -54,23 +66,23 @@ const SETTINGS = [
   ['in a pool that bounds the load', { strategy: { type: 'rendezvous', boundedLoad: 1.25 } }, 0],
 ] as const;
 
-it.each(SETTINGS)('count until they end or their client leaves: %s', (_, settings, delayMs) => {
+it.each(SETTINGS)('count until they end or their client leaves: %s', async (_, settings, delayMs) => {
   const { enter, countAt } = backendWith(settings);
   const [one, other] = [enter(), enter()];
   for (const { markLongRunning } of [one, other, other]) markLongRunning();
-  expect(countAt(AN_HOUR)).toBe(2);
+  expect(await countAt(AN_HOUR)).toBe(2);
   one.client.abort();
-  expect(countAt(AN_HOUR + delayMs)).toBe(1);
+  expect(await countAt(AN_HOUR + delayMs)).toBe(1);
   one.release();
   other.release();
-  expect([countAt(AN_HOUR + delayMs), vi.getTimerCount()]).toEqual([0, 0]);
+  expect([await countAt(AN_HOUR + delayMs), vi.getTimerCount()]).toEqual([0, 0]);
 });
 
-it.each(SETTINGS)('expire if a long one is cancelled without a signal: %s', (_, settings) => {
+it.each(SETTINGS)('expire if a long one is cancelled without a signal: %s', async (_, settings) => {
   const { enter, countAt } = backendWith(settings);
   enter().markLongRunning();
-  expect(countAt(30_000)).toBe(1);
+  expect(await countAt(30_000)).toBe(1);
   vi.clearAllTimers();
   vi.setSystemTime(30_000);
-  expect(countAt(37_000)).toBe(0);
+  expect(await countAt(37_000)).toBe(0);
 });

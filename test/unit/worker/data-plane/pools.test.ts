@@ -90,12 +90,11 @@ describe('PoolRegistry', () => {
     const circuit = before.state.breakers.get('a');
     circuit?.recordEnded(circuit.recordSent(0).era, 0, 'failure', 0);
     expect(before.state.retryBudget.tryAcquire(0)).toBe(true);
-    const ticket = before.state.waiting.join(1, 0);
     const after = poolOf(true, 'b', 'a');
     expect(after.backends[1]?.record().circuit).toMatchObject({ until: 5_000 });
     expect(after.backends[0]?.record().circuit).toBeNull();
     expect(after.state.retryBudget.tryAcquire(0)).toBe(false);
-    expect(ticket && after.state.waiting.positionOf(ticket, 0)).toBe(0);
+    expect(after.state.permits).toBe(before.state.permits);
     expect(poolOf(false, 'a').backends[0]?.record().circuit).toBeNull();
     expect(poolOf(true, 'a').backends[0]?.record().circuit).toBeNull();
   });

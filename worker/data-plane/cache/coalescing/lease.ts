@@ -8,14 +8,13 @@ import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { namesDirective } from '../../../../core/http/caching/cache-control.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import type { FillToken } from '../../../../core/replication/state/commands.ts';
+import type { Background } from '../../../../runtime/waiting.ts';
+import { RENEW_EVERY_MS } from '../../../isolate/edge.ts';
 import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
 import { endFetch, isOvertaking, knownVerdict, recordVerdict } from './outcome.ts';
-
-/** Well below the TTL of a lease (core/replication/state/limits). */
-const RENEW_EVERY_MS = 1_500;
 
 /** The shard must hear that the response is arriving before it takes the fetch for overdue. */
 const FIRST_REPORT_MS = 1_000;
@@ -36,10 +35,11 @@ export function holdLease(ctx: RequestContext, cached: Miss): () => void {
   const leased = cached.type === 'forward' && cached.lease !== null && holdsLease(ctx) ? cached : null;
   if (leased === null && fetch === undefined) return () => {};
   ctx.isFetchShared = true;
-  const stopRenewing = keepAlive(ctx, () => {
+  const stopBeating = ctx.edge.renewals.start(ctx.executionCtx, (other) => {
     if (fetch) fetch.seenAt = ctx.edge.now();
-    if (leased) renew(ctx, leased, false);
+    if (leased) renew(ctx, leased, false, other);
   });
+  const stopRenewing = keepAlive(ctx, stopBeating);
   return () => {
     // If the response was shared, the fetch ends with its body.
     if (fetch?.response === null) void endFetch(ctx, fetch);
@@ -51,15 +51,15 @@ function renew(
   { edge, snapshot, executionCtx }: RequestContext,
   { key, lease }: Leased,
   isResponding = true,
+  background: Background = executionCtx,
 ) {
-  if (lease) executionCtx.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, lease, isResponding));
+  if (lease) background.waitUntil(edge.shards.cache.renew(snapshot.shardMap, key, lease, isResponding));
 }
 
-/** Calls `heartbeat` regularly, also after the response, until the returned function is called. */
-function keepAlive(ctx: RequestContext, heartbeat: () => void, everyMs = RENEW_EVERY_MS): () => void {
+/** Keeps the request running, also after the response, until the returned function is called. */
+function keepAlive(ctx: RequestContext, onEnd: () => void): () => void {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const timer = setInterval(heartbeat, everyMs);
-  ctx.executionCtx.waitUntil(promise.then(() => clearInterval(timer)));
+  ctx.executionCtx.waitUntil(promise.then(onEnd));
   return resolve;
 }
 
@@ -78,7 +78,10 @@ export function reportProgress(ctx: RequestContext, leased: Leased, beganAt: num
 }
 
 /** For work whose progress cannot be seen. It counts as progress until the returned function is called. */
-export const keepReporting = (ctx: RequestContext, report: () => void) => keepAlive(ctx, report, 250);
+export function keepReporting(ctx: RequestContext, report: () => void): () => void {
+  const timer = setInterval(report, 250);
+  return keepAlive(ctx, () => clearInterval(timer));
+}
 
 /** Set `failedPool` if that pool has failed the fetch. The requests that wait for it then get the stale response. */
 export function releaseLease(ctx: RequestContext, { key, lease }: Leased, failedPool?: string): void {

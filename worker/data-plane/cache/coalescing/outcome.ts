@@ -54,11 +54,22 @@ export function shareResponse(ctx: RequestContext, fetch: LocalFetch | undefined
   if (fetch === undefined || fetch.hasEnded) return;
   Object.assign(fetch, { response, seenAt: ctx.edge.now() });
   ctx.edge.urls.peek(ctx.keyedUrl.key)?.learnFrom(response.stored);
+  wakeWaiters(ctx);
+}
+
+function wakeWaiters({ edge, keyedUrl }: RequestContext): void {
+  const url = edge.urls.peek(keyedUrl.key);
+  if (url) edge.waits.wakeAll(url);
 }
 
 /** Resolves when the waiting requests have had the time to take the response. Keep its body until then. */
-export async function endFetch({ edge, keyedUrl }: RequestContext, fetch: LocalFetch): Promise<void> {
+export async function endFetch(ctx: RequestContext, fetch: LocalFetch): Promise<void> {
+  const { edge, keyedUrl } = ctx;
   Object.assign(fetch, { hasEnded: true, leaseId: null, seenAt: edge.now() });
-  if (fetch.response && edge.urls.peek(keyedUrl.key)?.hasWaiters(edge.now())) await sleep(2 * PAUSE_MS);
+  if (edge.urls.peek(keyedUrl.key)?.hasWaiters(edge.now())) {
+    // The body of an unshared response may yet show that the next fetch is worth waiting for (sighting.ts).
+    ctx.executionCtx.waitUntil(sleep(PAUSE_MS).then(() => wakeWaiters(ctx)));
+    if (fetch.response) await sleep(2 * PAUSE_MS);
+  }
   fetch.response = null;
 }

@@ -56,6 +56,10 @@ class RequestRecipient implements Recipient {
     this.#sent = sent;
   }
 
+  get waits(): Recipient['waits'] {
+    return this.#ctx.edge.waits;
+  }
+
   get signal(): AbortSignal {
     return this.#ctx.request.signal;
   }

@@ -353,5 +353,6 @@ async function write(ctx: RequestContext, plan: PlannedFill, body: Segments): Pr
     .write(snapshot.shardMap, key, edge.newRequestId(), command, isStored)
     .finally(stopRenewing);
   keepCopyOfFill(ctx, { key, tags, isWatched }, { stored, body }, outcome, sentAt);
-  if (plan.hasNews) releaseLease(ctx, plan);
+  // A fill that never reached the shard, as when the queue is full, would keep others waiting until its lease expires.
+  if (plan.hasNews || outcome.type === 'unavailable') releaseLease(ctx, plan);
 }

@@ -19,7 +19,8 @@ import { type FillToken, fetchIdOf } from '../../../../core/leases/lease.ts';
 import { HOLD_MS } from '../../../../core/replication/reads/held-lookups.ts';
 import { discard } from '../../../../runtime/discard.ts';
 import { winsElection } from '../../../../runtime/election.ts';
-import { sleep, within } from '../../../../runtime/waiting.ts';
+import { sleep } from '../../../../runtime/waiting.ts';
+import type { Wait } from '../../../../runtime/waits.ts';
 import { groupOfKey } from '../../../shards/group-of-key.ts';
 import type { CacheResult } from '../cache-result.ts';
 import { knownVerdict, sharingRequestOf } from '../coalescing/outcome.ts';
@@ -40,6 +41,8 @@ export class RemoteFetch {
   /** The Vary of a response that the isolate's neighbors probably miss too. */
   readonly #contested: readonly string[] | undefined;
   #pending: Promise<Watched> | null = null;
+  /** The lease that `#pending` is about. */
+  #watchedId: string | null = null;
   /** Whose notice is there: this request's, or another's for the same or another variant. */
   #notice: 'none' | 'own' | 'same' | 'other' = 'none';
   #fetchId: string | undefined;
@@ -51,12 +54,17 @@ export class RemoteFetch {
     this.#contested = contestedVary(query.ctx, query.keyed.key);
   }
 
-  /** Returns null if there is no news within `limitMs`. The next call goes on where this one has left off. */
-  async watch(waiter: Waiter, limitMs: number): Promise<Watched | null> {
+  /** Returns null if there is no news within one pause. The next call goes on where this one has left off. */
+  async watch(waiter: Waiter, wait: Wait, ...terms: Parameters<Wait['pause']>): Promise<Watched | null> {
+    const token = waiter.flight?.holder?.token;
+    const holderId = token ? fetchIdOf(token) : null;
+    if (this.#pending === null) this.#watchedId = holderId;
     this.#pending ??= this.#awaitNews(waiter);
-    const news = await within(this.#pending, limitMs);
+    const news = await wait.race(this.#pending, ...terms);
     if (news !== null) this.#pending = null;
-    return news;
+    // The request may have begun to watch when it led the flight for an earlier fetch.
+    const isOutdated = this.#watchedId !== null && this.#watchedId !== holderId;
+    return news?.type === 'ended' && isOutdated ? null : news;
   }
 
   /** Call it when the lookup has ended. */
@@ -102,7 +110,7 @@ export class RemoteFetch {
       const notice = { ...this.#noticeOf(waiter.url.vary), fetchId: fetchIdOf(token) };
       this.#query.ctx.executionCtx.waitUntil(this.#write(notice, NOTICE_SECONDS));
     }
-    return this.#awaitFill(token);
+    return this.#awaitFill(waiter, token);
   }
 
   async #awaitCopy(): Promise<Watched> {
@@ -113,14 +121,16 @@ export class RemoteFetch {
     return { type: (await this.isAwaitedNearby(true)) ? 'poll' : 'ended' };
   }
 
-  async #awaitFill(token: FillToken): Promise<Watched> {
+  async #awaitFill(waiter: Waiter, token: FillToken): Promise<Watched> {
     const { edge, snapshot } = this.#query.ctx;
     const sentAt = edge.now();
     const held = await edge.shards.cache.awaitFill(snapshot.shardMap, this.#query.options({}), token);
     if (held.type === 'decision') return this.#query.read(held, sentAt);
     // The request polls instead, which fails over to another replica.
-    if (held.type === 'not-held') await sleep(2 * PAUSE_MS);
-    return { type: held.type === 'fetching' ? 'poll' : 'ended' };
+    if (held.type === 'not-held') await edge.waits.pause(2 * PAUSE_MS);
+    // A fetch of this isolate announces its own end.
+    const isLocal = held.type === 'not-held' && waiter.awaited !== null;
+    return { type: isLocal || held.type === 'fetching' ? 'poll' : 'ended' };
   }
 
   /** Returns the notice if another isolate has won. */

@@ -25,6 +25,7 @@ import { recordShardContact } from '../copies/renew-copies.ts';
 import { admissionOptionsOf } from '../shard/admission-options.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
 import { sendLookup } from '../shard/send-lookup.ts';
+import { refusalOfBypass } from './only-if-cached.ts';
 
 /** `found` is null if the shard is unreachable. */
 export interface ShardMiss {
@@ -93,7 +94,7 @@ export class ShardQuery {
 
   /** Calls the shard, unless the request's speculative lookup already has the result. */
   async send(terms?: Terms): Promise<CacheResult | ShardMiss> {
-    if (this.isBypassed) return { type: 'miss', found: null };
+    if (this.isBypassed) return refusalOfBypass(this.ctx) ?? { type: 'miss', found: null };
     const { ctx } = this;
     const options = this.options(terms);
     const early = speculativeLookups.get(ctx.state);
@@ -124,7 +125,7 @@ export class ShardQuery {
     return hit;
   }
 
-  #bypass(): ShardMiss {
+  #bypass(): CacheResult | ShardMiss {
     const { edge, snapshot, executionCtx } = this.ctx;
     edge.snapshots.resetAgeLimits();
     edge.telemetry.shardIncident(
@@ -133,7 +134,7 @@ export class ShardQuery {
       executionCtx,
     );
     this.isBypassed = true;
-    return { type: 'miss', found: null };
+    return refusalOfBypass(this.ctx) ?? { type: 'miss', found: null };
   }
 }
 

@@ -19,6 +19,7 @@ import { lookUpInMemory } from '../copies/memory-lookup.ts';
 import { POSTS_UNSTORED } from '../fill/fill.ts';
 import { reusePolicyOf } from '../shard/reuse-policy.ts';
 import { lookUp } from '../shard/send-lookup.ts';
+import { refusalOfBypass } from './only-if-cached.ts';
 import { openChunks } from './open-chunks.ts';
 import { lookUpInShard } from './shard-lookup.ts';
 
@@ -45,6 +46,12 @@ export function lookUpInCache(ctx: RequestContext): CacheResult | Promise<CacheR
 
 /** Returns the result for requests that the cache does not handle; null for all others. */
 export function bypassOf(ctx: RequestContext): CacheResult | null {
+  const bypass = bypassByRules(ctx);
+  if (bypass === null || (ctx.method !== 'GET' && ctx.method !== 'HEAD')) return bypass;
+  return refusalOfBypass(ctx) ?? bypass;
+}
+
+function bypassByRules(ctx: RequestContext): CacheResult | null {
   const { incoming, method, target, ownFields, isUpgrade, route } = ctx;
   if (target.mayBeMisread) return { type: 'bypass', forward: 'bypass', reason: 'ambiguous-path' };
   const reason = isUpgrade

@@ -4,10 +4,13 @@
 import { fitOf } from '../../../../core/cache/coalescing/fit.ts';
 import type { SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
 import {
+  deadlineOf,
   endFlight,
+  isLeader,
   type MissEvent,
   newWaiter,
   pauseMs,
+  recordDelay,
   step,
   type WaitEvent,
   type Waiter,
@@ -16,7 +19,7 @@ import type { WaitOutcome } from '../../../../core/cache/coalescing/wait-outcome
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { isPartialRequest } from '../../../../core/cache/storing/range-fill.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
-import { sleep } from '../../../../runtime/waiting.ts';
+import type { Wait } from '../../../../runtime/waits.ts';
 import type { Lookup } from '../../../shards/cache-client.ts';
 import { SharedBodyReader } from '../../bodies/send-shared.ts';
 import { tryExtraWork } from '../../health/extra-work.ts';
@@ -37,9 +40,24 @@ export async function waitForFetch(
   first: News,
   remote = new RemoteFetch(query),
 ): Promise<CacheResult> {
+  const waiter = known ?? waiterOf(query, false);
+  const wait = query.ctx.edge.waits.join(waiter.url, query.ctx.request);
+  try {
+    return await runSteps(query, waiter, wait, first, remote);
+  } finally {
+    wait.leave();
+  }
+}
+
+async function runSteps(
+  query: ShardQuery,
+  waiter: Waiter,
+  wait: Wait,
+  first: News,
+  remote: RemoteFetch,
+): Promise<CacheResult> {
   const { ctx } = query;
   const { edge } = ctx;
-  const waiter = known ?? waiterOf(query, false);
   let hasWaited = waiter.flight !== null;
   const conclude = (result: CacheResult, outcome: WaitOutcome): CacheResult => {
     if (outcome !== 'timed-out') remote.stop();
@@ -48,13 +66,17 @@ export async function waitForFetch(
     return result.type === 'hit' ? { ...result, collapsed: true } : result;
   };
   for (let news = first; ; ) {
+    const flight = waiter.flight?.isOver ? null : waiter.flight;
     if (news.type === 'poll' ? hasWaited : query.isBypassed) news = findCopy(query) ?? news;
     if (news.type !== 'miss' && news.type !== 'poll' && news.type !== 'notice' && news.type !== 'ended') {
       endFlight(waiter);
+      if (flight) edge.waits.wakeAll(waiter.url);
       return conclude(news, news.type === 'hit' ? 'shared' : 'not-stored');
     }
     const found = news.type === 'miss' ? news.found : null;
+    const mayConfirm = found !== null && Boolean(waiter.confirming?.response);
     const action = step(waiter, news.type === 'miss' ? learnFromMiss(query, waiter, news) : news, edge.now());
+    if (mayConfirm || flight?.isOver) edge.waits.wakeAll(waiter.url);
     if (action.type === 'serve-stale')
       return conclude(staleOf(ctx, found?.result, action.refreshes), 'stale');
     if (action.type === 'fetch') {
@@ -78,11 +100,13 @@ export async function waitForFetch(
         news = await query.send(action.terms);
         break;
       case 'watch':
-        news = (await remote.watch(waiter, pauseMs(waiter, edge.now()))) ?? { type: 'poll' };
-        break;
-      case 'sleep':
-        await sleep(pauseMs(waiter, edge.now()));
-        news = { type: 'poll' };
+      case 'sleep': {
+        const nowMs = edge.now();
+        const terms = [pauseMs(waiter, nowMs), deadlineOf(waiter, nowMs), isLeader(waiter)] as const;
+        const paused = action.type === 'watch' ? remote.watch(waiter, wait, ...terms) : wait.pause(...terms);
+        recordDelay(waiter, nowMs + wait.delayMs);
+        news = (await paused) ?? { type: 'poll' };
+      }
     }
   }
 }

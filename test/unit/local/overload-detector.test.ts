@@ -1,0 +1,35 @@
+// How the supervisor and the process itself tell from the heartbeats that the process is overloaded.
+import { expect, it } from 'vitest';
+import { ProcessLag } from '../../../core/overload/process-lag.ts';
+import { OverloadDetector } from '../../../local/supervision/overload-detector.ts';
+
+function reportsAt(latencyMs: (second: number) => number, isRunning = true): number[] {
+  const detector = new OverloadDetector(() => isRunning);
+  return Array.from({ length: 60 }, (_, i) => i + 1).filter((second) => detector.check(latencyMs(second)));
+}
+
+it('a lasting overload is reported before the status forgets it', () => {
+  expect(reportsAt(() => 300)).toEqual([8, 38]);
+  expect(reportsAt((second) => (second === 5 ? 1 : 300))).toEqual([10, 40]);
+});
+
+it('bursts and a stopped process are no overload', () => {
+  expect(reportsAt((second) => (second % 20 < 7 ? 3_000 : 1))).toEqual([]);
+  expect(reportsAt(() => 3_000, false)).toEqual([]);
+});
+
+it('a missing heartbeat explains failures, unless there is no supervisor', () => {
+  const lag = new ProcessLag();
+  expect(lag.explainsFailure(0)).toBe(false);
+  lag.recordHeartbeat(0, 0);
+  expect([1_999, 2_000, 121_000].map((at) => lag.explainsFailure(at))).toEqual([false, true, false]);
+});
+
+it('a slight lag explains only short timeouts, for 5 s', () => {
+  const lag = new ProcessLag();
+  lag.recordHeartbeat(-400, 0);
+  lag.recordHeartbeat(4_000, 4_000);
+  expect([1_000, 5_000].map((timeoutMs) => lag.explainsFailure(4_000, timeoutMs))).toEqual([true, false]);
+  lag.recordHeartbeat(5_000, 5_000);
+  expect(lag.explainsFailure(5_000, 1_000)).toBe(false);
+});
