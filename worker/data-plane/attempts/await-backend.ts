@@ -17,7 +17,9 @@ import { acquirePermit, type Permit } from './permit.ts';
 const WAITING_MAX = 2_000;
 /** About what a waiting request holds besides its body. */
 const REQUEST_BYTES = 8_192;
+/** The head polls on behalf of all, so it does that more often the more they are. */
 const POLL_MS = 50;
+const POLL_MS_MIN = 10;
 
 export interface Destination {
   readonly permit: Permit;
@@ -93,7 +95,9 @@ export async function awaitBackend(
   const wait = edge.waits.join(awaiting, ctx.isFetchShared ? null : request);
   try {
     while (edge.now() < untilAt && !isLongOutage(ctx, pool, waitMs, edge.now())) {
-      await wait.pause(POLL_MS, Math.min(untilAt, edge.now() + RESERVATION_TTL_MS / 3));
+      const served = wait.isHead() ? Math.max(1, awaiting.count(edge.now())) : 1;
+      const pollMs = Math.max(POLL_MS_MIN, Math.ceil(POLL_MS / served));
+      await wait.pause(pollMs, Math.min(untilAt, edge.now() + RESERVATION_TTL_MS / 3));
       memory.renew();
       const latest = edge.snapshots.forRouting(request, ctx.executionCtx, edge.now());
       // The Directory is slow during a restart of Roundel, and a close is noticed only while requests keep checking.
