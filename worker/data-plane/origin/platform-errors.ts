@@ -1,6 +1,7 @@
 // Sends a request on a path where Cloudflare may respond in place of the backend, and fails the attempt if a
 // reachability check confirms that it has (core/origins/relayed-error.ts).
 import { fieldValue } from '../../../core/http/fields.ts';
+import { FORGOTTEN_MS } from '../../../core/load-balancing/backend/timers.ts';
 import { VpcConnectionError } from '../../../core/origins/binding.ts';
 import {
   FailedByPlatform,
@@ -42,8 +43,12 @@ export async function sendThroughPlatform(origin: OriginRequest, send: Sender): 
   }
   const reply = await send(origin).catch(asReply);
   let failure = claimOf(reply, origin);
-  if (failure !== null && !isKnownDown && needsCheck(failure))
-    failure = confirmedFailure(failure, await check(origin, send));
+  if (failure !== null && !isKnownDown && needsCheck(failure)) {
+    const wasDown = sentAt - limits.checkFailedAt < FORGOTTEN_MS;
+    const result = await check(origin, send);
+    // The first response after an outage suggests that the backend has returned between the request and the check.
+    if (isOnce || !wasDown || result !== 'responded') failure = confirmedFailure(failure, result);
+  }
   if (failure === null) {
     recordCheck(limits, 'responded', sentAt);
     if (reply instanceof VpcConnectionError) throw reply;
