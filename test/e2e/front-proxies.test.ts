@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { callEdge } from '../../local/workerd/call-edge.ts';
@@ -12,7 +11,7 @@ import { startNeighbour } from '../../tools/bench/harness/neighbours/neighbour.t
 import { FRONT_PROXIES } from '../../tools/bench/overload/front-proxies.ts';
 import { needs, programPath } from '../support/program-path.ts';
 import { openWebSocket, startService } from '../support/service.ts';
-import { waitUntil } from '../support/wait-until.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
 
 const HOST = '127.0.0.1';
 const LIMIT = 512;
@@ -92,7 +91,7 @@ for (const recipe of FRONT_PROXIES) {
       const body = recipe.name === 'caddy' ? '' : 'form';
       const calls = Promise.all([call('/'), call('/poll/'), call('/', 'POST', body)]);
       // The proxy's own clock must pass the queue's timeout.
-      await sleep(3_000);
+      await outlast(3_000);
       server.listen(port, HOST);
       expect(await calls).toMatchObject([{ status: 200 }, { status: 200 }, { status: 200, body }]);
     });
