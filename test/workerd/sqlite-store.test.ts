@@ -294,7 +294,7 @@ describe('the SQLite store', () => {
   it('the store opens what version 0.1.0 wrote', async () => {
     const head = await inFreshStorage((sql) => {
       new SqliteStore(sql).write([{ type: 'identity', identity: IDENTITY }]);
-      for (const column of ['changedT', 'clockT', 'notedT'])
+      for (const column of ['changedT', 'clockT', 'notedT', 'changes'])
         sql.exec(`ALTER TABLE head DROP COLUMN ${column}`);
       sql.exec('UPDATE head SET appliedT = 5000');
       createTables(sql);

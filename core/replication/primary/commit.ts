@@ -10,7 +10,7 @@ import { markFreshAsOf } from '../reads/freshness.ts';
 import { releaseLease, revokeCoveredLeases, revokeLease } from '../reads/leases.ts';
 import { assert } from '../state/assert.ts';
 import { chunksOf, ENTRY_CHUNKS_MAX, holdsChunk } from '../state/body-chunks.ts';
-import { isCededBy } from '../state/ceded.ts';
+import { hasCeded, isCededBy } from '../state/ceded.ts';
 import type { CacheValidity } from '../state/client-requests.ts';
 import { waitsForMore } from '../state/command-queue.ts';
 import { type Command, type CommandResult, isPlainFill } from '../state/commands.ts';
@@ -258,11 +258,12 @@ function wasKnown({ state, store }: Step, { reqId, command }: LogItem, op: numbe
 
 /**
  * Returns what the edge needs to cache the response that it has just stored. Undefined unless this item is a fill that
- * was stored and is still in place, and no purge in the same entry covers it.
+ * was stored and is still in place, and the same entry has neither purged it nor ceded its key.
  */
-function copyTerms({ state, store }: Step, command: Command, item: number): CacheValidity | undefined {
+function copyTerms(step: Step, command: Command, item: number): CacheValidity | undefined {
+  const { state, store } = step;
   const { appliedT, changedT } = state.head;
-  if (command.type !== 'fill') return undefined;
+  if (command.type !== 'fill' || hasCeded(step, command.key)) return undefined;
   const row = readRowHead(state.overlay, store, command);
   const isStoredHere = row?.writtenAt === appliedT && row.item === item;
   const seen = row && isStoredHere ? visibilityOf(state.overlay, store, row, appliedT) : null;

@@ -341,7 +341,8 @@ export class MemoryStore implements ReplicaStore {
    * own time.
    */
   replicatedState(): unknown {
-    const applied = { ...this.appliedHead, type: 'applied', commit: 0 };
+    // The list of changes starts anew at a replica that has installed a snapshot.
+    const applied = { ...this.appliedHead, type: 'applied', commit: 0, changes: undefined };
     const byKey = <T>(map: Map<string, T>): [string, T][] => [...map].sort(([a], [b]) => (a < b ? -1 : 1));
     return {
       applied,

@@ -1,11 +1,13 @@
 // What replies report about cached copies: when a change may have invalidated them, how long a response stays fresh,
 // and whether a fill may be kept as a copy.
+
 import { describe, expect, it } from 'vitest';
 import { GroupFreshness } from '../../../../../core/replication/client/group-freshness.ts';
 import type { ClientReply } from '../../../../../core/replication/state/client-requests.ts';
 import type { Command } from '../../../../../core/replication/state/commands.ts';
 import { copyEndsAt, restoreChanges } from '../../../../../core/replication/state/copies.ts';
 import { httpEntryKey, kvEntryKey } from '../../../../../core/sharding/entry-key.ts';
+import { slotOfKey } from '../../../../../core/sharding/slot-map.ts';
 import { fill, put, Solo } from '../../../../support/solo.ts';
 
 const URL_KEY = httpEntryKey('http://a.test/x');
@@ -162,13 +164,16 @@ describe('the reply to a fill', () => {
     expect(copyOf(sendCommand(solo, command))).toBeUndefined();
   });
 
-  it('a fill that shares its entry with a purge may not be kept', () => {
+  it.each<Command>([
+    { type: 'purge', selector: { type: 'all' } },
+    { type: 'purge', selector: { type: 'all' }, soft: true },
+    { type: 'cede', upTo: slotOfKey(URL_KEY) + 1 },
+  ])('a fill that shares its entry with %j may not be kept', (other) => {
     const solo = group();
     const command = fill(URL_KEY, 'a 1000', solo.takeToken(URL_KEY));
-    const purge = { type: 'purge', selector: { type: 'all' } } as const;
     solo.run({
       type: 'clients',
-      clients: [command, purge].map((one, i) => ({
+      clients: [command, other].map((one, i) => ({
         id: 900 + i,
         request: { type: 'command', reqId: `r${i}`, command: one },
       })),
