@@ -68,7 +68,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
     'long-freeze plain @brief',
     'slow',
     `${EDGE}/slow-attempt.ts`,
-    'waitedMs >= STALL_MS',
+    'this.#reportStall();',
+    '{}',
   ),
   'a rolling deploy ends a shared ejection': rule(
     'rolling-503 plain @brief',
