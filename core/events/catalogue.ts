@@ -600,7 +600,8 @@ export const CATALOGUE = {
       subject: 'disk',
       todo: () =>
         'Free space on that disk, or enlarge it. Until then little or nothing is cached, and writes that do not fit are ' +
-        'refused. Deleting keys makes room for other keys',
+        'refused. Deleting keys makes room only for other keys. To shrink their files, stop the writers, run `roundel export FILE`, then ' +
+        '`roundel shards rebirth N --lose-data --force` for each key-value shard, and `roundel restore FILE`',
     },
   },
   'disk-low-ended': {

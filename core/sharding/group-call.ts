@@ -206,7 +206,7 @@ function isFinal(failure: FailedTry): boolean {
 const NEXT_STEP: Readonly<Record<string, string>> = {
   locked: ': a transaction locks the key until it is applied, which needs the shard of its first key',
   'storage-full': ': the shard has no space for more tagged keys; delete or purge some',
-  'disk-full': ': the disk of the state directory is full; free space on it, or delete keys',
+  'disk-full': ': the disk of the state directory is full; see `roundel status`',
   moved: ': resharding is in progress, and no shard serves these keys yet; see `roundel status`',
   'majority-lost':
     ': most replicas have lost their storage; wait for those that are only unreachable, or reset the ' +

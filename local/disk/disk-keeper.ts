@@ -91,6 +91,11 @@ export class DiskKeeper {
   /** Call it regularly, since telemetry and other programs do not ask. Never rejects. */
   async keepReserve(): Promise<void> {
     await this.makeRoom(0);
+    await this.finishResets();
+  }
+
+  /** Resets the cache shards whose files were deleted on a full disk. Never rejects. */
+  async finishResets(): Promise<void> {
     await this.#edge?.cache.finishResets().catch(() => {});
   }
 

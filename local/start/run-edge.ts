@@ -50,7 +50,7 @@ export async function superviseEdge(
   services.connect(edge, events);
   const supervisor = new Supervisor({ edge, lifecycle, events, notify, drainSeconds });
   undo.push(() => drain(supervisor, drainSeconds, context));
-  await supervisor.start();
+  await Promise.all([supervisor.start(), services.diskKeeper.finishResets()]);
   try {
     // No earlier, since a failed restart leaves the old token in use.
     state.retireAdminToken(adminToken);

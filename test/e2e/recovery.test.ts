@@ -256,5 +256,13 @@ it(
     expect(await site.redis('FLUSHDB')).toEqual({ result: 'OK' });
     for (let i = 0; i < count / 2; i++)
       await waitUntil(async () => (await redis(site, 'OK', 'SET', `key${i}`, VALUE)) === 'ok', SLOWLY);
+
+    // The manual's way to shrink the files.
+    await site.redis('FLUSHDB');
+    await site.redis('SET', 'session', 'kept');
+    const resets = [0, 1].map((shard) => `shards rebirth ${shard} --lose-data --force`);
+    for (const line of ['export all.jsonl.gz', ...resets, 'restore all.jsonl.gz'])
+      expect(await cli(site, ...line.split(' '))).toBe('ok');
+    expect([site.freeBytes() > 50 * MB, await COMMANDS.read(site)]).toEqual([true, 'ok']);
   },
 );

@@ -21,7 +21,7 @@ import { canSharePorts } from '../../local/workerd/shared-port.ts';
 import { onlyIf } from '../support/only-if.ts';
 import { processesOfGroup } from '../support/processes-of-group.ts';
 import { isRefused, openConnection, openWebSocket, RESTART_FRAME, startService } from '../support/service.ts';
-import { waitUntil } from '../support/wait-until.ts';
+import { outlast, waitUntil } from '../support/wait-until.ts';
 
 const ON_LINUX = onlyIf(
   process.platform === 'linux' && (await canSharePorts()),
@@ -33,6 +33,7 @@ const IN_CONTAINER = {
   ...onlyIf(spawnSync('unshare', [...CONTAINER, 'true']).status === 0, 'needs user namespaces'),
   tags: 'slow',
 };
+const WRITE_DEADLINE_MS = 5_000;
 const RESTARTED = { status: 0, stderr: '' };
 
 type Service = Awaited<ReturnType<typeof startService>>;
@@ -249,6 +250,28 @@ it.for([1, 3])(
     expect((await restart()).stderr).toContain('no server runs');
   },
 );
+
+it('lets a write wait for objects that are slow to move', SLOW, async (test) => {
+  const { folder, admin, restart, command } = await startService(test, { args: ['--processes', '3'] });
+  const gate = join(folder, 'gate');
+  const hook = `import cp from 'node:child_process'; import fs from 'node:fs'; import { syncBuiltinESMExports } from 'node:module';
+  const { spawn } = cp;
+  cp.spawn = (program, args, options) => {
+    if (args.join().includes('=gateway=')) { fs.writeSync(2, 'at the gate\\n'); fs.readFileSync(${JSON.stringify(gate)}); }
+    return spawn(program, args, options);
+  };
+  syncBuiltinESMExports();`;
+  spawnSync('mkfifo', [gate]);
+  await admin('kv/n/a', 'PUT', 'x');
+  const restarted = restart(['--replace-env'], {
+    NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(hook)}`,
+  });
+  await waitUntil(() => command.stderr().includes('at the gate'));
+  const written = admin('kv/n/b', 'PUT', 'x');
+  await outlast(WRITE_DEADLINE_MS + 2_000);
+  writeFileSync(gate, '');
+  expect([(await written).status, await restarted]).toEqual([201, RESTARTED]);
+});
 
 it('leaves nothing running if the first process is killed afterwards', SLOW, async (test) => {
   const { command, restart } = await startService(test);

@@ -188,10 +188,7 @@ export function failureProblem(failure: ShardFailure): Problem {
     return new Problem('outcome-unknown', `The write may or may not have happened: ${failure.detail}`);
   }
   if (meansFullDisk(failure.detail))
-    return new Problem(
-      'disk-full',
-      'The disk of the state directory is full: free space on it, or delete keys',
-    );
+    return new Problem('disk-full', 'The disk of the state directory is full: see `roundel status`');
   const headers = { 'retry-after': '1' };
   return new Problem('shard-unavailable', `The operation was not applied: ${failure.detail}`, { headers });
 }
