@@ -1,6 +1,10 @@
 // How the writers of a self-hosted server share its disk. Responses, slices, keys, resizes and backups all stop at one
 // reserve, which is left to what must always work: reads, deletions, purges, configuration changes and telemetry.
-import type { DiskSpace } from '../api/shard-job.ts';
+
+interface DiskSpace {
+  readonly freeBytes: number;
+  readonly reservedBytes: number;
+}
 
 const MIB = 1024 * 1024;
 const RESERVE_RATIO = 0.05;

@@ -5,7 +5,6 @@
 import { boundMaxMsOf } from './apply/apply-bound.ts';
 import { isForClients, isRejectedAsMoved } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
-import { addsKeyData, checkDisk } from './disk-limit.ts';
 import { handleHandoverRequest } from './handover/requests.ts';
 import { knownWrite } from './primary/known-writes.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
@@ -31,6 +30,7 @@ import type { BoundUpdate, ClientRequest, Lease, NotReady } from './state/client
 import { enqueue } from './state/command-queue.ts';
 import { type CommandOf, storesTaggedEntry } from './state/commands.ts';
 import { commandDigest } from './state/digest.ts';
+import { addsKeyData, checkDisk } from './state/disk-limit.ts';
 import { readTime } from './state/group-time.ts';
 import { isAdmitted } from './state/incarnations.ts';
 import { appliedPosition } from './state/log-position.ts';

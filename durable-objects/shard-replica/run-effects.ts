@@ -4,13 +4,13 @@
 // decisions are not made here: the reply to a call, or its failure, is the next event.
 
 import { freshMsOf } from '../../core/cache/stored-response.ts';
-import { growthOf } from '../../core/replication/disk-limit.ts';
 import { createReplica, type ReplicaState, step } from '../../core/replication/replica.ts';
 import type {
   BoundUpdate,
   ClientReply,
   ClientRequest,
 } from '../../core/replication/state/client-requests.ts';
+import { growthOf } from '../../core/replication/state/disk-limit.ts';
 import type { Effect } from '../../core/replication/state/effects.ts';
 import type { ReplicaLimits } from '../../core/replication/state/limits.ts';
 import {

@@ -2,10 +2,17 @@
 // shard with an empty one.
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import { fileOf } from '../workerd/object-files.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
+
+/** What this needs of the shard map. */
+interface ShardGroup {
+  readonly groupId: string;
+  readonly shard: number;
+  readonly holds?: string;
+  readonly members: readonly { readonly name: string }[];
+}
 
 export interface StoredGroup {
   readonly groupId: string;

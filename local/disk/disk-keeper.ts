@@ -2,11 +2,6 @@
 // back from the cache: first slices, then whole cache shards, the largest first.
 import { join } from 'node:path';
 import { replicaBytesMax } from '../../core/disk/reserve.ts';
-import { sentenceOf } from '../support/start-error.ts';
-import { fileOfId } from '../workerd/object-files.ts';
-import type { ServedEdge } from '../workerd/serve-edge.ts';
-import type { StateFolder } from '../workerd/state-folder.ts';
-import { bytesOf, CacheFiles, type StoredGroup, sizeOf } from './cache-files.ts';
 import {
   isDiskFull,
   isSameDisk,
@@ -15,7 +10,12 @@ import {
   START_BYTES,
   spareOn,
   tryWriting,
-} from './measure-disk.ts';
+} from '../support/measure-disk.ts';
+import { sentenceOf } from '../support/start-error.ts';
+import { fileOfId } from '../workerd/object-files.ts';
+import type { ServedEdge } from '../workerd/serve-edge.ts';
+import type { StateFolder } from '../workerd/state-folder.ts';
+import { bytesOf, CacheFiles, type StoredGroup, sizeOf } from './cache-files.ts';
 
 /** A shard whose files are all smaller is not worth emptying. */
 const EMPTIED_BYTES_MIN = 1024 * 1024;

@@ -2,9 +2,15 @@
 // that is down to its reserve, one that is full, and a state that may not be written.
 import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
+import {
+  isDiskFull,
+  type MeasuredDisk,
+  measureDisk,
+  START_BYTES,
+  tryWriting,
+} from '../support/measure-disk.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
-import { isDiskFull, type MeasuredDisk, measureDisk, START_BYTES, tryWriting } from './measure-disk.ts';
 import { findUnwritable } from './unwritable.ts';
 
 const PROBE_BYTES = 64 * 1024;

@@ -1,9 +1,9 @@
 // The service by which the Worker learns about the state's disk, which workerd cannot measure: the free space for a resize
 // (durable-objects/directory/host-disk.ts), and a replica's limit (durable-objects/shard-replica/disk-allowance.ts).
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
+import type { MeasuredDisk } from '../support/measure-disk.ts';
 import { sentenceOf } from '../support/start-error.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
-import type { MeasuredDisk } from './measure-disk.ts';
 
 const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)$/;
 

@@ -3,7 +3,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isDiskFull, isSameDisk, START_BYTES, tryWriting } from '../disk/measure-disk.ts';
+import { isSameDisk, lacksRoomToStart } from '../support/measure-disk.ts';
 import { copyState, type StateCopy } from '../workerd/state-copy.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
 import type { FirstProcess } from './restart/first-process.ts';
@@ -16,7 +16,7 @@ const RETRY_MS = 30_000;
 /** Null if the state directory has the space for a start, if need be that of its slices. */
 export async function copyIfFull(state: StateFolder): Promise<StateCopy | null> {
   const { path, slicesFolder } = state;
-  const isFull = async () => isDiskFull(await tryWriting(path, START_BYTES));
+  const isFull = () => lacksRoomToStart(path);
   if (!(await isFull())) return null;
   for (const name of (await isSameDisk(path, slicesFolder)) ? readdirSync(slicesFolder) : []) {
     rmSync(join(slicesFolder, name), { recursive: true, force: true });
@@ -38,12 +38,13 @@ export async function restartWhenFree(
   while (!lifecycle.isOver) {
     events.post('disk-full', 'state', { path, freeBytes: 0 });
     await services.diskKeeper.dropCache();
-    const hasSpace = (await tryWriting(path, 2 * START_BYTES)) === null;
+    const hasSpace = !(await lacksRoomToStart(path, 2));
     // Only this process knows of the alert that it has sent.
     if (hasSpace) events.post('disk-recovered', 'state', { path });
     const problem = hasSpace ? await firstProcess.restart({}) : undefined;
     if (problem === null) return;
     if (problem) notify(`cannot return to the state directory: ${problem}`);
-    await pause(problem ? RETRY_MS : CHECK_INTERVAL_MS, undefined, { ref: false });
+    const isBroken = problem && !(await lacksRoomToStart(path, 2));
+    await pause(isBroken ? RETRY_MS : CHECK_INTERVAL_MS, undefined, { ref: false });
   }
 }

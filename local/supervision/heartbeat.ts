@@ -75,7 +75,7 @@ export class Heartbeat {
     return this.#call('PUT');
   }
 
-  /** Tells the process that its objects are about to move (worker/processes/handover-grace.ts). */
+  /** Tells the process that its objects are about to move (worker/shards/handover-grace.ts). */
   announceHandover(): Promise<unknown> {
     return this.#call('PATCH');
   }

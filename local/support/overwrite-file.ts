@@ -1,7 +1,7 @@
 // Rewrites a small file in place. Truncating it first would release its blocks, and a full disk does not give them back.
 
 import { closeSync, constants, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
-import { isDiskFull } from '../disk/measure-disk.ts';
+import { isDiskFull } from './measure-disk.ts';
 
 export function overwriteFile(path: string, text: string): void {
   const bytes = Buffer.from(text);

@@ -2,8 +2,8 @@
 // use (worker/data-plane/slices/slice-objects.ts). The bytes do not pass through it.
 
 import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/values/slices-limit.ts';
-import { spareOn } from '../disk/measure-disk.ts';
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
+import { spareOn } from '../support/measure-disk.ts';
 import { type Control, clientOf } from './call-edge.ts';
 import { SliceFolder } from './slice-folder.ts';
 

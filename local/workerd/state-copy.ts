@@ -3,7 +3,7 @@
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { START_BYTES, tryWriting } from '../disk/measure-disk.ts';
+import { START_BYTES, tryWriting } from '../support/measure-disk.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { RECORD_FILES } from './object-files.ts';
 import type { StateFolder } from './state-folder.ts';

@@ -147,8 +147,13 @@ const CONDITIONS: Record<string, Condition> = {
       await whileStopped(site, () => site.writeConfig('two'));
       expect((await site.call('/version')).body).toBe('two');
       site.unfill();
-      await site.underTraffic(() => waitUntil(() => site.log().includes('restarted')));
-      expect((await site.call('/version')).body).toBe('two');
+      const seen = new Set<string>();
+      await waitUntil(
+        async () =>
+          seen.add(await site.call('/version').then(({ body }) => body, String)) &&
+          site.log().includes('restarted'),
+      );
+      expect([...seen]).toEqual(['two']);
       await waitUntil(() => isCached(site, '/10/again'), SLOWLY);
       await waitUntil(async () => (await site.cli('status')).isOk, SLOWLY);
     },
@@ -266,3 +271,20 @@ it(
     expect([site.freeBytes() > 50 * MB, await COMMANDS.read(site)]).toEqual([true, 'ok']);
   },
 );
+
+it('starts when another program has used up the inodes', WITH_SMALL_DISKS, async (test) => {
+  const site = await smallSite(test, 1);
+  await site.start();
+  await site.redis('SET', 'session', 'kept');
+  await whileStopped(site, () =>
+    site.asRoot(
+      'mount -o remount,nr_inodes=500 --options-mode ignore . && mkdir other && seq -f other/%g 500 | xargs touch; rm other/?',
+    ),
+  );
+  expect([await COMMANDS.visit(site), await COMMANDS.read(site)]).toEqual([
+    'ok',
+    expect.stringMatching(isFull),
+  ]);
+  await site.asRoot('rm -r other');
+  await waitUntil(async () => (await COMMANDS.read(site)) === 'ok', SLOWLY);
+});

@@ -6,9 +6,9 @@ import { beginDrain } from '../../runtime/drain.ts';
 import { processLag } from '../../runtime/process-lag.ts';
 import { sleep, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
+import { expectHandover } from '../shards/handover-grace.ts';
 import { LINE_BATCH_MS } from '../telemetry/batched-lines.ts';
 import { emptyCacheGroup, listGroups } from './cache-shards.ts';
-import { expectHandover } from './handover-grace.ts';
 import { responseHold } from './response-hold.ts';
 
 const TELEMETRY_TIMEOUT_MS = 500;

@@ -12,7 +12,7 @@ import type { ShardGroup } from '../../durable-objects/interfaces/directory.ts';
 import type { ReplicaRefusal } from '../../durable-objects/interfaces/shard-replica.ts';
 import type { CallFailed } from '../../runtime/retry-loop.ts';
 import { sha256Hex } from '../../runtime/sha256.ts';
-import { handoverGraceMs } from '../processes/handover-grace.ts';
+import { handoverGraceMs } from './handover-grace.ts';
 import type { CallOutcome, ShardCaller } from './shard-call.ts';
 
 export type UnstagedCommand =

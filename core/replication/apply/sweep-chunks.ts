@@ -1,8 +1,8 @@
 // Garbage collection of chunks (the pieces in which large values are stored) that no row, prepared transaction or log
 // entry references. Each replica sweeps independently, because no command's result depends on unused chunks.
 
-import { takeReclaimTurn } from '../disk-limit.ts';
 import { chunksOf } from '../state/body-chunks.ts';
+import { takeReclaimTurn } from '../state/disk-limit.ts';
 import { CHUNK_TTL_MS } from '../state/limits.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
 import type { ReplicaState } from '../state/replica-state.ts';

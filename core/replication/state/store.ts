@@ -321,8 +321,10 @@ export type Write =
   | { readonly type: 'append'; readonly entries: readonly LogEntry[] }
   /** Removes every entry with `op >= fromOp`. */
   | { readonly type: 'truncateSuffix'; readonly fromOp: number }
-  /** Removes every entry with `op <= before.op`. `before` is then the viewstamp before the first entry. */
-  /** `frees`: the space of the entries is needed for other data. */
+  /**
+   * Removes every entry with `op <= before.op`. `before` is then the viewstamp before the first entry.
+   * `frees`: their space is needed for other data.
+   */
   | { readonly type: 'truncatePrefix'; readonly before: Viewstamp; readonly frees?: true }
   | ({ readonly type: 'applied' } & AppliedHead & StoredChanges)
   | { readonly type: 'putRow'; readonly row: Row }

@@ -4,7 +4,7 @@
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { isDiskFull } from '../../disk/measure-disk.ts';
+import { isDiskFull } from '../../support/measure-disk.ts';
 import { StartError, sentenceOf } from '../../support/start-error.ts';
 
 export type AccessLog = Pick<LogFile, 'write' | 'reopen' | 'close'>;

@@ -1,6 +1,6 @@
 // A successor's trial start on a copy of the stored configuration. It has no visitors and no network, and the predecessor
 // serves undisturbed, so a release that cannot become ready is refused before it gets a port.
-import { START_BYTES, tryWriting } from '../../disk/measure-disk.ts';
+import { START_BYTES, tryWriting } from '../../support/measure-disk.ts';
 import { StartError, sentenceOf } from '../../support/start-error.ts';
 import { type ServeOptions, serveEdge } from '../../workerd/serve-edge.ts';
 import { copyState } from '../../workerd/state-copy.ts';

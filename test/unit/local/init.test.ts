@@ -1,5 +1,6 @@
 // `roundel init`: how the project depends on this package, what becomes of files that are there, Node versions, and
 // the files that the Deploy to Cloudflare button reads.
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,6 +10,7 @@ import { parse } from 'smol-toml';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { REGIONS } from '../../../core/config/values/regions.ts';
+import { sourceOfLinked } from '../../../local/bundle/linked-entries.ts';
 import { createProject } from '../../../local/init/create-project.ts';
 import { leavesProject, remoteSource } from '../../../local/init/own-dependency.ts';
 import { reportOf } from '../../../local/init/report.ts';
@@ -291,7 +293,8 @@ describe.each([
 it.each(['wrangler.toml', 'docs/examples/own-worker/wrangler.toml'])(
   '%s has wrangler dev watch its code',
   (file) => {
-    const { main, build } = parse(read(repository, file));
+    const { main: built, build } = parse(read(repository, file));
+    const main = sourceOfLinked(`${built}`) ?? built;
     expect(build).toMatchObject({ watch_dir: expect.arrayContaining([`${main}`.split('/')[0]]) });
   },
 );

@@ -1,7 +1,7 @@
 // The snapshot source, with a directory, a clock and timers that the test controls.
 import { describe, expect, it, vi } from 'vitest';
 import type { Config } from '../../../core/config/schema/schema.ts';
-import { waitingForWitnessesMessage } from '../../../core/directory/refusals.ts';
+import { UNUSABLE_CONFIG, waitingForWitnessesMessage } from '../../../core/directory/refusals.ts';
 import { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { Waits } from '../../../runtime/waits.ts';
@@ -448,6 +448,9 @@ it('passes on why an empty Directory refuses, but none of its other errors, whic
   expect((await getCurrent()).version).toBeNull();
   expect(source.refusal()).toBe(directory.failure);
   directory.failure = 'Cannot use configuration version 2: secret';
+  await getCurrent();
+  expect(source.refusal()).toBe(UNUSABLE_CONFIG);
+  directory.failure = 'Another error: secret';
   await getCurrent();
   expect(source.refusal()).toBeNull();
 });

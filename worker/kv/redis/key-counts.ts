@@ -1,11 +1,11 @@
 // Counts the keys of a namespace's databases for INFO. That reads every key, and clients send a plain INFO with each new
 // connection. So those share a budget of time, and get the last counts when it is spent.
 import { databasesOf } from '../../../core/redis/databases.ts';
-import { RecentCounts } from '../../../core/redis/recent-counts.ts';
 import { type KeyCounts, keyspaceDemand } from '../../../core/redis/server-info.ts';
 import { within } from '../../../runtime/waiting.ts';
 import type { Caller } from '../../api/call-object.ts';
 import { countKeys } from '../store/kv-totals.ts';
+import { RecentCounts } from './recent-counts.ts';
 
 /** A client that connects waits for its INFO. */
 const WAIT_MS = 1_000;

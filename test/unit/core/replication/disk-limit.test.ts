@@ -1,9 +1,11 @@
 // What a replica does near the size that its disk allows.
+
 import { expect, it } from 'vitest';
 import { diskSpaceOf, replicaBytesMax, spareBytes } from '../../../../core/disk/reserve.ts';
 import type { Command } from '../../../../core/replication/state/commands.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { fill, put, Solo, text } from '../../../support/solo.ts';
+import { add } from '../../../support/solo-shards.ts';
 
 const LIMITS = { diskBytesMax: 1_000_000, isDiskShort: true };
 const REFUSED = { type: 'not-ready', reason: 'disk-full' };
@@ -25,7 +27,12 @@ it('refuses only what adds data, and still knows what it has executed', () => {
   for (const i of [0, 1]) solo.command(set(i), `first-${i}`);
   storePage(solo, 'h/page');
   solo.state.limits = { ...solo.state.limits, ...LIMITS, diskBytesMax: 1 };
-  for (const command of [set(2), set(0), { type: 'atomic', writes: [set(0, 1), set(2, 1)] } as Command])
+  for (const command of [
+    set(2),
+    set(0),
+    add('counter'),
+    { type: 'atomic', writes: [set(0, 1), set(2, 1)] } as Command,
+  ])
     expect(send(solo, command)).toEqual(REFUSED);
   expect(solo.request({ type: 'stage', hash: 'a', bytes: new Uint8Array(9) })).toEqual(REFUSED);
   expect(send(solo, set(0), 'first-0')).toMatchObject({ isRepeat: true, result: { type: 'stored' } });

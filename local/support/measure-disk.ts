@@ -37,6 +37,17 @@ export function isDiskFull(error: unknown): boolean {
   return [constants.errno.ENOSPC, constants.errno.EDQUOT].includes(-errno);
 }
 
+/** A dozen databases, each with its log and index. */
+const START_FILES = 36;
+
+/** Whether the folder's disk lacks the space or the inodes for that many starts. */
+export async function lacksRoomToStart(folder: string, starts = 1): Promise<boolean> {
+  const { files = 0, ffree = 0 } = (await statfs(folder).catch(() => null)) ?? {};
+  return (
+    (files > 0 && ffree < starts * START_FILES) || isDiskFull(await tryWriting(folder, starts * START_BYTES))
+  );
+}
+
 /** Resolves with the error, or null. Free space alone says nothing of quotas, inodes and blocks reserved for root. */
 export async function tryWriting(folder: string, bytes: number): Promise<unknown> {
   const path = join(folder, `disk-probe.${randomBytes(4).toString('hex')}`);

@@ -1,6 +1,6 @@
 // The budget of time that plain INFO commands share.
 import { expect, it } from 'vitest';
-import { RecentCounts } from '../../../../core/redis/recent-counts.ts';
+import { RecentCounts } from '../../../worker/kv/redis/recent-counts.ts';
 
 /** A pool of five clients connects every second, 600 times. */
 async function countsMade(countMs: number) {

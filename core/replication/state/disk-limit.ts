@@ -1,13 +1,13 @@
 // Keeps a self-hosted replica's database within the size that its disk allows (core/disk/reserve.ts). Near that size it
 // evicts responses and frees deleted data at once, and at that size the primary refuses what would add data. No result of
 // a logged command depends on this, so replicas may know different sizes.
-import { CACHE_SHARE } from '../disk/reserve.ts';
-import type { ClientRequest } from './state/client-requests.ts';
-import { type Command, writesOf } from './state/commands.ts';
-import { readRowHead } from './state/overlay.ts';
-import type { PrimaryState } from './state/primary-state.ts';
-import { commandBytes, rowBytes } from './state/sizes.ts';
-import type { Step } from './state/step.ts';
+import { CACHE_SHARE } from '../../disk/reserve.ts';
+import type { ClientRequest } from './client-requests.ts';
+import { type Command, writesOf } from './commands.ts';
+import { readRowHead } from './overlay.ts';
+import type { PrimaryState } from './primary-state.ts';
+import { commandBytes, rowBytes } from './sizes.ts';
+import type { Step } from './step.ts';
 
 /** An inline value is written to the log, and then to its row. */
 const COPIES = 2;
