@@ -76,7 +76,7 @@ it('starts a private workerd only for a changed file, and none for an invalid on
 
   const store = (api: ApiClient) =>
     waitUntil(async () => (await api.send('/v1/kv/app/key', { method: 'PUT', json: 1 })).ok);
-  expect(await serve(site('two'), undefined, store)).toEqual({ body: 'two', workerds: 2 });
+  expect(await serve(site('two'), undefined, store)).toEqual({ body: 'two', workerds: 1 });
   expect(hasReplicas(join(folder, 'state/objects'))).toBe(true);
   expect(await serve(site('two'))).toEqual({ body: 'two', workerds: 1 });
 });
