@@ -57,7 +57,8 @@ export function maglevTable(eligible: readonly EligibleBackend[], seed: number):
   const turnsPerRound = roundsPerTurn.reduce((sum, rounds) => sum + 1 / rounds, 0);
   // Enough rounds for `size` turns, even if each backend misses one by rounding.
   const rounds = Math.ceil((size + count) / turnsPerRound) + 1;
-  // A linked list of the backends in each round.
+  // A linked list of the backends in each round. Unlike in the paper, it reverses their order from round to round, so a
+  // seventh more keys move without need. Correcting that would move keys at an upgrade: 0.5 % with 100 backends.
   const heads = new Int32Array(rounds + 1).fill(-1);
   const after = new Int32Array(count);
   const turns = new Uint32Array(count);

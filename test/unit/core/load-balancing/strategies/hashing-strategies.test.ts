@@ -1,4 +1,5 @@
 // What each hashing strategy promises beyond the contract of all balancers: who moves when, and how even shares are.
+import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BalancerBackend, PoolView } from '../../../../../core/load-balancing/strategies/balancer.ts';
@@ -21,6 +22,18 @@ const pool = fc.uniqueArray(
   }),
   { selector: ({ id }) => id, minLength: 2, maxLength: 10 },
 );
+
+// A backend may hold the session or the data of its keys, so an upgrade must move none.
+it.each([
+  ['consistent-hash', '9fd5074dff6b8dfa'],
+  ['maglev', '1c0d71c361ff8c37'],
+  ['rendezvous', '9ab74d9f0b0b52c4'],
+])('%s maps keys as releases 0.4.0 and 0.5.0 do', (type, digest) => {
+  const backends = Array.from({ length: 50 }, (_, i) => ({ id: `b${i}`, weight: 1 + (i % 3) }));
+  const balancer = createBalancer({ type, maxShare: 1.1, hashSeed: 0 }, backends, seededRandom(1));
+  const owners = Array.from({ length: 10_000 }, (_, i) => balancer.first?.(`/page/${i}`, idle));
+  expect(hash('sha256', owners.join()).slice(0, 16)).toBe(digest);
+});
 
 describe('rendezvous', () => {
   it('leaves the order of the others as it is when a backend leaves', () => {
