@@ -133,6 +133,11 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     expect(pools.world?.backends).toMatchObject({ only: { state: 'unhealthy' } });
   });
 
+  it('reports the problem that was open', async () => {
+    const { problems } = await read<{ problems: { subject: string }[] }>('/v1/status');
+    expect(problems.map(({ subject }) => subject)).toContain('world/only');
+  });
+
   it('contains the counters, which go on from their old values', async () => {
     const { since, totals, shards } = await read<Stats>('/v1/stats');
     expect(since).toBeLessThan(held.configs[0]?.createdAt ?? 0);

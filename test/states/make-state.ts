@@ -180,6 +180,8 @@ await until('verdicts of the shop', async () => {
 await admin('PATCH', 'config', { pools: { shop: { health: { rise: 100, fall: 100 } }, world } });
 await until('a verdict of the world', async () => (await verdictsOf('world')).only.state === 'unhealthy');
 await admin('PATCH', 'config', { shards: { count: 1, replicas: 3, regions: ['enam', 'wnam', 'weur'] } });
+// The problem log must record the unhealthy backend before the drain ends that problem.
+await new Promise((later) => setTimeout(later, 30_000));
 await admin('POST', 'pools/shop/backends/ill/drain');
 await admin('PATCH', 'config', { shards: null });
 const hashPassword = [join(release, 'local/hash-password.ts')];
@@ -225,7 +227,12 @@ const routesWith = (switchedPool: string) => [
     },
   }),
   routeOf('any-agent', {
-    cache: { enabled: true, ignoreVary: ['User-Agent'], sessionCookies: ['@common', 'member'] },
+    cache: {
+      enabled: true,
+      ignoreVary: ['User-Agent'],
+      sessionCookies: ['@common', 'member'],
+      graceSeconds: 60,
+    },
   }),
   ...routes,
   staff,
@@ -409,6 +416,10 @@ const { shards } = JSON.parse((await admin('GET', 'shards')).text) as {
 await until('the counters', async () => {
   const stats = JSON.parse((await admin('GET', 'stats')).text);
   return stats.totals.routes.shop?.requests >= cached.length && stats.shards.operations >= kv.length;
+});
+await until('an open and a past problem', async () => {
+  const { problems, history } = JSON.parse((await admin('GET', 'status')).text);
+  return problems.length > 0 && history.length > 0;
 });
 const held: HeldState = {
   host: HOST,
