@@ -60,7 +60,7 @@ const errorPageSchema = z.strictObject({
 export const errorPagesSchema = z
   .record(
     checkedString(rules.errorPageKeyProblem, 'A status such as `502`, or a class such as `5xx`.'),
-    z.union([errorPageSchema, z.boolean()]),
+    z.union([errorPageSchema, z.boolean()], 'must be an object, or for `origin` true or false'),
   )
   .describe(
     'Custom error pages for errors that the edge generates, by status (`502`) or class (`5xx`). With ' +

@@ -101,7 +101,8 @@ function issueErrors(issue: Issue, prefix: Path, root: unknown): FieldError[] {
   const errors = fieldErrorsOf(issue, prefix);
   const isOfForm = issue.code === 'invalid_type' || issue.code === 'invalid_union';
   const isOfWholeValue = errors[0]?.path === formatPath([...prefix, ...issue.path]);
-  if (isOfForm && isOfWholeValue && isSecretReference(issue.input))
+  const isLoneSecret = isSecretReference(issue.input) && Object.keys(issue.input).length === 1;
+  if (isOfForm && isOfWholeValue && isLoneSecret)
     return errors.map(({ path, message }) => ({ path, message: `${message}; ${WHERE_SECRETS_GO}` }));
   return issue.code === 'invalid_key'
     ? [...errors, ...errorsInsideMisnamed([...prefix, ...issue.path], root)]

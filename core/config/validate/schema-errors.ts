@@ -67,6 +67,15 @@ function formTexts(form: readonly Issue[], input: unknown): string[] {
   return [`an object without ${JSON.stringify(unknown[0])}`];
 }
 
+/** Names a field that no form of a union has, or else the fields that belong to different forms. */
+function fieldsCause(forms: readonly (readonly Issue[])[]): string[] {
+  const refused = forms.filter((form) => !form.some(isOtherType)).map((form) => new Set(unknownKeysIn(form)));
+  const keys = [...new Set(refused.flatMap((one) => [...one]))];
+  const unknown = keys.find((key) => refused.every((one) => one.has(key)));
+  if (unknown !== undefined) return [`has the unknown field ${JSON.stringify(unknown)}`];
+  return keys.length > 1 ? [`cannot combine ${keys.map((key) => JSON.stringify(key)).join(' and ')}`] : [];
+}
+
 /** Spaces at the ends are hard to see, so the message points them out. */
 function whitespaceHint(input: unknown): string {
   const isPadded = typeof input === 'string' && input.trim() !== '' && input !== input.trim();
@@ -105,7 +114,9 @@ function unionText({
 }: z.core.$ZodRawIssue<z.core.$ZodIssueInvalidUnion>): string {
   if (typeof discriminator !== 'string' || !Array.isArray(options)) {
     const texts = new Set(formsOf(errors).flatMap((form) => formTexts(form, input)));
-    return `must be ${[...texts].join(' or ')}${typeof input === 'string' || isJsonObject(input) ? '' : receivedText(input)}`;
+    const forms = `must be ${[...texts].join(' or ')}`;
+    if (isJsonObject(input)) return [...fieldsCause(formsOf(errors)), forms].join(': it ');
+    return typeof input === 'string' ? forms : forms + receivedText(input);
   }
   return getOwn(input, discriminator) === undefined ? 'required' : `must be ${oneOf(options)}`;
 }
