@@ -125,6 +125,13 @@ const worsens = (run: FailureRun, outage: FailureRun, nowMs: number): boolean =>
   hasLasted(run) &&
   isBeyondChance(run);
 
+/** Backends are blamed only if a pool fails. A maintenance page, for example, has none. */
+function causeWithoutPool(runs: readonly FailureRun[]): string | undefined {
+  const route = runs.find(({ scope }) => scope === 'route');
+  if (route === undefined || runs.some(isOfPool)) return undefined;
+  return `route ${plain(route.subject)} returned 5xx responses without contacting a backend`;
+}
+
 function highErrorRatio(
   outage: FailureRun,
   isOfOrigins: boolean,
@@ -137,8 +144,12 @@ function highErrorRatio(
   const failureEvent =
     isOfOrigins && newest && newest.detail.code !== 'secret-unavailable' ? undefined : newest;
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
-  const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : shed && messageOf(shed);
   const runs = (recorded?.runs ?? []).filter(({ lastAt }) => lastAt >= outage.since);
+  const ownCause = failureEvent
+    ? plain(detailOf(failureEvent).detail)
+    : shed
+      ? messageOf(shed)
+      : causeWithoutPool(runs);
   // A URL that began to fail before the outage has more failures than it has contributed, so it is named only if no other fails.
   const isNew = ({ since }: FailureRun) => since > outage.since - TOGETHER_MS;
   const worst = urlRuns(runs).find((run, _, all) => isNew(run) || all.length === 1);

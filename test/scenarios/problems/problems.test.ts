@@ -504,3 +504,13 @@ it('shows an outage of the night the next morning, with the change before it, an
   ).toEqual(['high-error-ratio', 'problem-ended']);
   expect(later?.history).toEqual([]);
 });
+
+it('blames backends for their own 503s, but not for those of a maintenance page', async () => {
+  const causeIn = async (story: Partial<Story>) => {
+    const { statuses } = await play({ untilMs: 60_000, calls: [statusAt(50)], ...story });
+    return statuses[0]?.problems.find(({ kind }) => kind === 'high-error-ratio')?.what;
+  };
+  const routes = [{ id: 'closed', respond: { status: 503 } }];
+  expect(await causeIn({ config: { routes } })).toMatch(/: route closed /);
+  expect(await causeIn({ visit: () => failing('/', span(0, 60), 503) })).toMatch(/: the backends /);
+});
