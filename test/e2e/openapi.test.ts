@@ -6,7 +6,12 @@ import { type Product, startProduct } from '../support/product.ts';
 
 type Schema = z.core.JSONSchema.JSONSchema;
 type Message = { content?: Record<string, { schema: Schema }> };
-type Operation = { operationId: string; requestBody?: Message; responses: Record<string, Message> };
+type Operation = {
+  operationId: string;
+  parameters?: { name: string; schema: Schema }[];
+  requestBody?: Message;
+  responses: Record<string, Message>;
+};
 type Document = {
   paths: Record<string, Record<string, Operation>>;
   components: { schemas: Record<string, Schema> };
@@ -71,4 +76,9 @@ it.each([
   const [schema = {}] = schemasOf(operations.find(({ operationId }) => operationId === id)?.requestBody);
   const body = z.fromJSONSchema(schema);
   expect([body.safeParse(valid).success, body.safeParse(invalid).success]).toEqual([true, false]);
+});
+
+it('lets a client pass a number, or its text, for an integer in the query', () => {
+  const ttl = operations.flatMap(({ parameters = [] }) => parameters).find(({ name }) => name === 'ttlMs');
+  expect(ttl?.schema.type).toEqual(['integer', 'string']);
 });

@@ -14,11 +14,12 @@ export function validated<T>(schema: z.ZodType<T>, value: unknown): T {
   throw invalid(parsed.error.issues.flatMap((issue) => fieldErrorsOf(issue)));
 }
 
-/** A query parameter that is an integer from 1 to `max`. */
+/** A query parameter that is an integer from 1 to `max`. Clients generated from earlier releases pass it as a string. */
 export function integerUpTo(max: number, message = `must be an integer from 1 to ${max}`) {
   return z
     .string()
     .regex(/^[1-9]\d{0,12}$/, message)
+    .meta({ type: ['integer', 'string'] })
     .transform(Number)
     .refine((value) => value <= max, message);
 }
