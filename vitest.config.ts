@@ -122,6 +122,8 @@ export default defineConfig(({ mode }) => ({
                 name: 'clients',
                 include: ['test/clients/*.test.ts'],
                 environment: 'node',
+                env,
+                maxWorkers,
                 ...timeouts,
               },
             },
