@@ -53,9 +53,12 @@ it('repeats the tests that read an edited page, also through a helper or by list
   expect([...readers, ...others].filter((name) => due.includes(name))).toEqual(readers);
 });
 
-it.each(['worker/serve.ts', 'package-lock.json'])('repeats everything after an edit of %s', (path) => {
-  expect(dueAfterEditing(path)).toHaveLength(passed.size);
-});
+it.each(['worker/serve.ts', 'tools/bench/incidents/judge.ts', 'package-lock.json'])(
+  'repeats everything after an edit of %s',
+  (path) => {
+    expect(dueAfterEditing(path)).toHaveLength(passed.size);
+  },
+);
 
 it('repeats all tests but no lab after an edit of their support', () => {
   expect(dueAfterEditing('test/support/product.ts')).toEqual([

@@ -22,7 +22,7 @@ it.each(['headers', 'cookies', 'query'])('match.%s takes 1,000 values, and names
 it.each<[object, RegExp]>([
   [{ match: { headers: { a: [] } } }, /headers.a: .*at least 1 /],
   [{ match: { headers: { a: ['x', 7] } } }, /headers.a\[1\]: .*string/],
-  [{ match: { headers: { a: { secret: 7 } } } }, /a.secret: .*string, not 7/],
+  [{ match: { headers: { a: { secret: 7 } } } }, /^(?!.*basicAuth).*a.secret: .*string, not 7/],
   [{ match: { headers: { a: true } } }, /a: .*string.*object.*list.*null/],
   [{ cache: { key: { query: 'some' } } }, /query: .*"all".*"none"/],
   [{ cache: { key: { query: { exclude: names(101) } } } }, /query.exclude: .*at most 100 /],
@@ -35,6 +35,7 @@ it.each<[object, RegExp]>([
   [{ request: { setHeaders: { a: { secrt: 'X' } } } }, /a: .*"secrt".*"secret"/],
   [{ request: { setHeaders: { a: { secret: 'X', template: 'x' } } } }, /a: .*combine.*}$/],
   [{ errorPages: { 503: 'x' } }, /503: .*object.*`origin`/],
+  [{ pool: { secret: 'X' } }, /pool: .*basicAuth/],
   [{ request: { setHeaders: { a: { template: 7 } } } }, /a.template: .*string/],
   [{ request: { setHeaders: { a: { template: 'x', extra: 1 } } } }, /a.extra: unknown/],
   [{ response: { setHeaders: { a: 7 } } }, /a: .*string.*not 7/],
