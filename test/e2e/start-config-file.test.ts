@@ -57,6 +57,7 @@ it('warns of own code in worker.ts, but not of a reformatted template', async ()
   expect(
     await warnsOf(template.replace('default createRoundel({ config })', 'default withLogin(config)')),
   ).toBe(true);
+  expect(await warnsOf(`${template}export class Chat {}\n`)).toBe(true);
 });
 
 it('applies a file that was reverted after config put, and keeps other changes', async () => {

@@ -24,8 +24,7 @@ const CHECKED_LABS: Readonly<Record<string, readonly string[]>> = {
   queues: [],
   warming: [],
   world: [],
-  // In the last two, POSTs get a status that is retried. A kill rarely finds one in flight.
-  incidents: ['--incident', 'busy-gunicorn,socket-io,roll-two,kill,frozen,sticky,all-502,warming'],
+  incidents: ['--incident', 'busy-gunicorn,socket-io,roll-two,kill,frozen,sticky,dropped-posts'],
   offload: ['--workload', 'visitors,cookies'],
   resilience: ['--scenario', 'change of weights'],
   'large-files': ['--scenario', 'reads'],

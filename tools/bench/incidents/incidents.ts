@@ -88,6 +88,12 @@ export const INCIDENTS: readonly Incident[] = [
     play: ({ primaries }) => roll(primaries),
   },
   { name: 'kill', summary: '1 of 3 gets SIGKILL', play: kill(1) },
+  // A kill rarely finds a POST in flight, so it would not expose a balancer that repeats one.
+  {
+    name: 'dropped-posts',
+    summary: 'all 3 read POSTs, and close the connection without a response, for 2 s',
+    play: misbehave({ dropsPosts: true }, 3, 2_000),
+  },
   {
     name: 'frozen',
     summary: '1 of 3 gets SIGSTOP, watched for 18 s',

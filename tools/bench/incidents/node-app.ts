@@ -6,6 +6,8 @@ import { createServer } from 'node:http';
 export interface Behavior {
   readonly status?: number;
   readonly delayMs?: number;
+  /** A POST is read, and then its connection is closed without a response. */
+  readonly dropsPosts?: boolean;
   /** Probes get the healthy response. */
   readonly passesProbes?: boolean;
   /** Everybody but this User-Agent gets the healthy response. */
@@ -23,6 +25,7 @@ const server = createServer((request, response) => {
     bytes += chunk.length;
   });
   request.on('end', () => {
+    if (behavior.dropsPosts && request.method === 'POST') return void request.socket.destroy();
     const { passesProbes, onlyFor = agent } = behavior;
     const isSpared = (passesProbes && !visit) || onlyFor !== agent;
     const { status = 200, delayMs = 20 } = isSpared ? {} : behavior;
