@@ -1,4 +1,5 @@
 // The test report: failures in full, skipped tests grouped by reason, and a closing line of totals.
+import { writeFileSync } from 'node:fs';
 import { DefaultReporter, type TestCase, type TestModule, type TestSuite } from 'vitest/node';
 import { TIERS } from './tiers.ts';
 import { isLeftUnloaded } from './unloaded-files.ts';
@@ -23,7 +24,9 @@ export class ShortReporter extends DefaultReporter {
 
   override onTestRunEnd(...args: Parameters<DefaultReporter['onTestRunEnd']>): void {
     super.onTestRunEnd(...args);
-    const [modules, unhandledErrors] = args;
+    const [modules, unhandledErrors, ending] = args;
+    // An unhandled error may come from any file.
+    listPassed(unhandledErrors.length > 0 || ending === 'interrupted' ? [] : modules);
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const {
       passed = [],
@@ -64,6 +67,15 @@ export class ShortReporter extends DefaultReporter {
     const filter = this.ctx.config.tagsFilter?.join() ?? '';
     return TIERS.find(({ name }) => tags.includes(name) && filter.includes(`!${name}`))?.description;
   }
+}
+
+/** Tells the release gate which files of a failed run it need not repeat. */
+function listPassed(modules: readonly TestModule[]): void {
+  const list = process.env.ROUNDEL_PASSED_FILES;
+  if (!list) return;
+  const runsByFile = [...Map.groupBy(modules, ({ moduleId }) => moduleId)];
+  const passed = runsByFile.filter(([, runs]) => runs.every((run) => run.state() === 'passed'));
+  writeFileSync(list, passed.map(([file]) => `${file}\n`).join(''));
 }
 
 const isBroken = (suite: TestSuite | TestModule): boolean => suite.errors().length > 0;

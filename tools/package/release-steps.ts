@@ -45,7 +45,7 @@ const vitest = (...projects: string[]): Command => [
   ...projects.map((project) => `--project=${project}`),
 ];
 
-/** Long suites run in parts, so that a failure or an interruption costs minutes. */
+/** Long suites run in parts, so that an interruption costs minutes. */
 const inParts = (name: string, count: number, part: (index: number) => Omit<Step, 'name'>): Step[] =>
   Array.from({ length: count }, (_, i) => ({ name: count > 1 ? `${name}:${i + 1}` : name, ...part(i) }));
 
@@ -85,7 +85,7 @@ export function gateSteps(): Step[] {
     { name: 'lint', command: script('lint') },
     { name: 'types', command: script('types') },
     { name: 'repository', command: [...vitest('node'), ...OF_REPOSITORY] },
-    ...suite('unit', 3, vitest(...inner), testsOf(...inner)),
+    ...suite('unit', 1, vitest(...inner), testsOf(...inner)),
     // Every commit passes these files with one process, so the gate runs them only with the objects in a second one.
     ...suite('processes', 3, script('test:processes'), testsOf('e2e')),
     ...suite('cloudflare', 1, vitest('e2e-cloudflare'), testsOf('e2e-cloudflare')),

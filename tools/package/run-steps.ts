@@ -2,7 +2,7 @@
 // failed or changed.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../bench/harness/child.ts';
 import { EVERYTHING, type Inputs, keyOf, ownInputs, readTree, type Tree } from './step-inputs.ts';
@@ -19,9 +19,10 @@ export interface Step {
 /** One line for each step that has ended: commit, step, result, seconds, date and keys, separated by tabs. */
 export const RECORD_FILE = 'release-tests.log';
 
+const linesOf = (file: string): string[] => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
+
 function passedKeys(checkout: string): ReadonlySet<string> {
-  const record = join(checkout, RECORD_FILE);
-  const lines = existsSync(record) ? readFileSync(record, 'utf8').split('\n') : [];
+  const lines = linesOf(join(checkout, RECORD_FILE));
   const passed = lines.map((line) => line.split('\t')).filter((fields) => fields[2] === 'passed');
   return new Set(passed.flatMap((fields) => fields.slice(5)));
 }
@@ -47,7 +48,10 @@ async function runStep(checkout: string, step: Step, print: (line: string) => vo
 
   const [program, ...args] = [...step.command, ...[...due.values()].flat()];
   const startedAt = performance.now();
-  const env = { ...process.env, CI: 'true' };
+  // test/support/short-reporter.ts writes this list.
+  const list = join(checkout, 'passed-files.log');
+  rmSync(list, { force: true });
+  const env = { ...process.env, CI: 'true', ROUNDEL_PASSED_FILES: list };
   const [status] = await once(run(program, args, { cwd: checkout, env, stdio: 'inherit' }), 'exit');
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
   const result = status === 0 ? 'passed' : 'failed';
@@ -56,8 +60,17 @@ async function runStep(checkout: string, step: Step, print: (line: string) => vo
   // If an input has changed meanwhile, the result proves nothing about either version of it.
   const keys = [...dueParts(step, readTree(checkout), passed).keys()].filter((key) => due.has(key));
   const commit = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: checkout, encoding: 'utf8' }).trim();
-  const fields = [commit, step.name, result, seconds, new Date().toISOString(), ...keys];
-  appendFileSync(join(checkout, RECORD_FILE), `${fields.join('\t')}\n`);
+  const record = (name: string, outcome: string, tookSeconds: number, ofKeys: readonly string[]) => {
+    const fields = [commit, name, outcome, tookSeconds, new Date().toISOString(), ...ofKeys];
+    appendFileSync(join(checkout, RECORD_FILE), `${fields.join('\t')}\n`);
+  };
+  record(step.name, result, seconds, keys);
+  if (status === 0) return;
+  const files = new Set(linesOf(list));
+  const kept = keys.filter((key) => due.get(key)?.some((test) => files.has(join(checkout, test))));
+  // If every file has passed, the cause of the failure is unknown.
+  if (kept.length > 0 && kept.length < keys.length)
+    record(`${kept.length} files of ${step.name}`, 'passed', 0, kept);
 }
 
 /** Runs what is due, also after a failure. Returns whether all steps have passed on the files as they are in the end. */

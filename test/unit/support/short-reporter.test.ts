@@ -1,7 +1,7 @@
 // The test report and the handling of missing programs, through real runs of vitest on small test files.
 // @module-tag slow
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -32,7 +32,7 @@ function run(sources: readonly string[], env: NodeJS.ProcessEnv = {}, flags: rea
     encoding: 'utf8',
     env: { PATH: '', NO_COLOR: '1', ...env },
   });
-  return { status, stdout, stderr, totals: stdout.trimEnd().split('\n').at(-1) };
+  return { folder, status, stdout, stderr, totals: stdout.trimEnd().split('\n').at(-1) };
 }
 
 it('names a test that is skipped for a missing program, and the remedy', () => {
@@ -76,4 +76,16 @@ it('shows and counts failures of assertions, imports and hooks, and unhandled er
   for (const text of ['-   "a": 2', 'Error: in import', 'Error: in hook', 'Error: unhandled']) {
     expect(stderr).toContain(text);
   }
+});
+
+it.each([
+  ["it('differs', () => expect(1).toBe(2));", ['0.test.mjs']],
+  [
+    "describe('suite', () => { afterAll(() => { throw new Error(); }); it('adds', () => {}); });",
+    ['0.test.mjs'],
+  ],
+  ["it('leaks', () => { Promise.reject(new Error()); return new Promise(setImmediate); });", null],
+])('lists the files that have passed beside %s', (failing, passed) => {
+  const { folder } = run(["it('adds', () => {});", failing], { ROUNDEL_PASSED_FILES: 'passed' });
+  expect(readFileSync(join(folder, 'passed'), 'utf8').match(/\d\.test\.mjs/g)).toEqual(passed);
 });

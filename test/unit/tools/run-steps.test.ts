@@ -98,6 +98,18 @@ it('passes only the test files that are due to the command', async () => {
 });
 
 it.each([
+  ['a', 'test/b.test.ts'],
+  ['a b', 'test/a.test.ts test/b.test.ts'],
+])('after a failure in which %s passed, repeats %s', async (passing, repeated) => {
+  const tests = ['test/a.test.ts', 'test/b.test.ts'];
+  shell(`mkdir test && touch ${tests.join(' ')}`);
+  const script = `echo "$@" > ran.log; printf '${checkout}/test/%s.test.ts\\n' ${passing} > "$ROUNDEL_PASSED_FILES"; false`;
+  const step: Step = { name: 'unit', command: ['sh', '-c', script, 'sh'], tests };
+  for (let i = 0; i < 2; i++) expect(await runSteps(checkout, [step], () => {})).toBe(false);
+  expect(read('ran.log').trim()).toBe(repeated);
+});
+
+it.each([
   ['POST', false],
   ['GET', true],
 ])(
