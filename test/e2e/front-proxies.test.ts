@@ -14,7 +14,7 @@ import { openWebSocket, startService } from '../support/service.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 
 const HOST = '127.0.0.1';
-const LIMIT = 512;
+const LIMIT = 1_024;
 
 /** Stands where Roundel would, so that the test sees what the proxy admits. It holds requests for `/held`. */
 async function startUpstream() {
