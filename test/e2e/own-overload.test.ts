@@ -11,6 +11,9 @@ import { requestEdge } from './request-edge.ts';
 
 type Pool = NonNullable<ConfigDocument['pools']>[string];
 
+/** The test's heartbeats reach only the edge. Probes from a second process, which does not lag, rightly count. */
+const HAS_PROBES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1) === 1;
+
 async function listen(onConnection: (socket: Socket) => void): Promise<string> {
   const server = createServer((socket) => onConnection(socket.on('error', () => {}).resume()));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -49,10 +52,10 @@ it.each([
   async ({ kind, scheme, event, firstByteMs }) => {
     const address = await listen((socket) => kind === 'silent' || socket.end('no TLS here'));
     const { serve, beat, send, reported } = await startSupervised();
-    const blame = ['backend-unhealthy', event];
+    const blame = HAS_PROBES ? ['backend-unhealthy', event] : [event];
     await beat(2_000);
     await serve(`${scheme}://${address}`, {
-      health: { path: '/health', intervalMs: 1_000, timeoutMs: 900, fall: 1 },
+      ...(HAS_PROBES && { health: { path: '/health', intervalMs: 1_000, timeoutMs: 900, fall: 1 } }),
       timeouts: { firstByteMs },
     });
     for (let round = 0; round < 4; round++) {
@@ -65,7 +68,7 @@ it.each([
 
     await waitUntil(async () => {
       await Promise.all([beat(0), send()]);
-      return (await reported(blame)).length === 2;
+      return (await reported(blame)).length === blame.length;
     });
   },
 );

@@ -264,6 +264,9 @@ it(
     site.unfill();
     await waitUntil(() => isCached(site, '/200000/again'), SLOWLY);
 
+    // Deleted cache files take space until workerd closes them. Freed later, that would make room for the backup.
+    const visibleBytes = () => Number.parseInt(`${execFileSync('du', ['-sB1', `${site.outside}/.`])}`, 10);
+    await waitUntil(() => site.freeBytes() + visibleBytes() > 110 * MB, SLOWLY);
     const count = await writeKeys(site, 'key');
     writeFileSync(join(site.outside, 'other.log'), Buffer.alloc(Math.max(0, site.freeBytes() - 10 * MB)));
     const many = Array.from({ length: 40 }, (_, i) => `many${i}`);

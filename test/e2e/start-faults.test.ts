@@ -38,7 +38,7 @@ describe.concurrent('the service', () => {
     await waitUntil(() => restarts() === 3);
     // Processes receive an event one by one, so a second call could get fewer.
     const reported = await waitUntil(async () => {
-      const known = await events('process-');
+      const known = [...(await events('process-crashed')), ...(await events('process-hung'))];
       return known.length >= 3 ? known : null;
     });
     // After SIGTERM it exits or is killed, depending on whether another process is connected to it.

@@ -343,7 +343,7 @@ it('SIGUSR2 reloads the configuration and reopens the access log, and a bad file
   expect(await serves('api')).toBe(true);
   await call('/rotated');
   await waitUntil(() => readFileSync(accessLog, 'utf8').includes('/rotated'));
-  expect(await service.events('process-')).toEqual([]);
+  for (const type of ['process-crashed', 'process-hung']) expect(await service.events(type)).toEqual([]);
 
   const isWarned = async () =>
     (await service.api.status()).problems.some(({ what }) => what.includes('config.json failed'));
