@@ -1,12 +1,13 @@
 // Makes the state that a release leaves behind: starts the release itself, uses it as its users would, stops it, and
 // packs what its state folder keeps beside notes of what must be found in it for ever. README.md says how to run it.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request as httpRequest } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import type { HeldState, UnsafeResponse } from './held-state.ts';
 
 const HOST = 'shop.test';
@@ -444,8 +445,18 @@ const held: HeldState = {
 };
 
 mkdirSync(target, { recursive: true });
-execFileSync(process.execPath, [join(release, 'local/cli.ts'), 'export', join(target, 'export.jsonl.gz')], {
-  env: { ...process.env, ROUNDEL_URL: edge.origin, ROUNDEL_TOKEN: token },
+// A synchronous call would block the resolver and the origin, which run in this process.
+await promisify(execFile)(
+  process.execPath,
+  [join(release, 'local/cli.ts'), 'export', join(target, 'export.jsonl.gz')],
+  {
+    env: { ...process.env, ROUNDEL_URL: edge.origin, ROUNDEL_TOKEN: token },
+  },
+);
+// After a failed lookup a backend is held for an hour, so the state would pass its tests only for that long.
+await until('a successful lookup', async () => {
+  const { named, registered } = JSON.parse((await admin('GET', 'health')).text).pools;
+  return named.discovery.lastError === null && registered.discovery.lastError === null;
 });
 
 product.kill('SIGINT');
