@@ -145,11 +145,8 @@ function highErrorRatio(
     isOfOrigins && newest && newest.detail.code !== 'secret-unavailable' ? undefined : newest;
   const shed = incidents.find(({ event }) => event.type === 'load-shed')?.event;
   const runs = (recorded?.runs ?? []).filter(({ lastAt }) => lastAt >= outage.since);
-  const ownCause = failureEvent
-    ? plain(detailOf(failureEvent).detail)
-    : shed
-      ? messageOf(shed)
-      : causeWithoutPool(runs);
+  const otherCause = shed ? messageOf(shed) : causeWithoutPool(runs);
+  const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : otherCause;
   // A URL that began to fail before the outage has more failures than it has contributed, so it is named only if no other fails.
   const isNew = ({ since }: FailureRun) => since > outage.since - TOGETHER_MS;
   const worst = urlRuns(runs).find((run, _, all) => isNew(run) || all.length === 1);

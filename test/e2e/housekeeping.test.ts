@@ -11,7 +11,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { startTestbed, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import type { TimedRequest } from '../../tools/cost/meter/protocol.ts';
 import { onlyIf } from '../support/only-if.ts';
-import { startProduct } from '../support/product.ts';
+import { PROCESSES, startProduct } from '../support/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const MINUTE = 60_000;
@@ -119,10 +119,7 @@ it('the cache follows its size in the configuration, on all replicas', async () 
   }
 });
 
-const SHARES_CLOCK = onlyIf(
-  Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1) === 1,
-  'sets the clock of one process',
-);
+const SHARES_CLOCK = onlyIf(PROCESSES === 1, 'sets the clock of one process');
 
 it('a restart does not delay the removal of purged entries', SHARES_CLOCK, async () => {
   const product = await startProduct({ entry: 'test/support/later-worker.ts', distancesMs: [0] });

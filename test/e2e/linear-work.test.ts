@@ -7,7 +7,7 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { cpuMicros } from '../../tools/bench/harness/process-usage.ts';
 import { type LargeRequest, SHAPES } from '../support/large-requests.ts';
 import { onlyIf } from '../support/only-if.ts';
-import { type Product, startProduct, TEST_ADMIN_TOKEN } from '../support/product.ts';
+import { PROCESSES, type Product, startProduct, TEST_ADMIN_TOKEN } from '../support/product.ts';
 import { openRaw } from '../support/raw-http.ts';
 import { type RawOrigin, startRawOrigin } from '../support/raw-origin.ts';
 import { basic, hashOf } from '../support/site-passwords.ts';
@@ -153,7 +153,7 @@ const USES: Readonly<Record<string, Use>> = {
 
 /** With two processes, `product.pid` is not the one that handles requests. */
 const MEASURABLE = onlyIf(
-  cpuMicros(process.pid) !== null && Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1) === 1,
+  cpuMicros(process.pid) !== null && PROCESSES === 1,
   "reads the CPU time of one process from Linux's /proc",
 );
 

@@ -5,14 +5,14 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import { closedUrl } from '../support/closed-url.ts';
-import { startProduct } from '../support/product.ts';
+import { PROCESSES, startProduct } from '../support/product.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 import { requestEdge } from './request-edge.ts';
 
 type Pool = NonNullable<ConfigDocument['pools']>[string];
 
 /** The test's heartbeats reach only the edge. Probes from a second process, which does not lag, rightly count. */
-const HAS_PROBES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1) === 1;
+const HAS_PROBES = PROCESSES === 1;
 
 async function listen(onConnection: (socket: Socket) => void): Promise<string> {
   const server = createServer((socket) => onConnection(socket.on('error', () => {}).resume()));

@@ -32,7 +32,7 @@ export const defaultWorld: World = process.env.ROUNDEL_TEST_WORLD === 'cloudflar
  * With 2, the edges and the Durable Objects run in separate processes. This does not change anything that a test
  * counts.
  */
-const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
+export const PROCESSES = Number(process.env.ROUNDEL_TEST_PROCESSES ?? 1);
 
 /** If a seed is set, workerd is paused at random times. */
 const STALLS_SEED = process.env.ROUNDEL_TEST_STALLS;
