@@ -34,15 +34,19 @@ function againstTuned(run: Run): NumberRow[] {
   return [row(figure, Math.max(...ownOf(run).map(failedOf)), 'count', '≤', Math.max(0, failedOf(tuned) - 1))];
 }
 
-/** A goal is left out if no incident that it applies to was judged. */
+/**
+ * A goal is left out if no incident that it applies to was judged. Invariants are judged on a busy machine too, or the
+ * release gate would pass without them.
+ */
 export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
   const calm = runs.filter((run) => !wasTooBusy(run));
   const compared = calm.filter((run) => peersOf(run).length > 0);
-  const own = calm.flatMap(ownOf);
-  const withGoal = (goal: Run['goal']) => calm.filter((run) => run.goal === goal).flatMap(ownOf);
+  const own = runs.flatMap(ownOf);
+  const withGoal = (goal: Run['goal'], judged: readonly Run[]) =>
+    judged.filter((run) => run.goal === goal).flatMap(ownOf);
   const none = (figure: string, counts: readonly number[]) =>
     counts.length > 0 ? [row(figure, sum(counts), 'count', '≤', 0)] : [];
-  const recoveries = own.flatMap(({ recovery }) => recovery?.ms ?? []);
+  const recoveries = calm.flatMap(ownOf).flatMap(({ recovery }) => recovery?.ms ?? []);
   return [
     ...none(
       'incidents worse than the best peer',
@@ -50,9 +54,9 @@ export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
     ),
     ...none(
       'requests lost in graceful deploys and restarts of 2 s',
-      withGoal('no request lost').map(failedOf),
+      withGoal('no request lost', calm).map(failedOf),
     ),
-    ...none('requests lost on healthy sites', withGoal('no harm').map(failedOf)).map(invariant),
+    ...none('requests lost on healthy sites', withGoal('no harm', runs).map(failedOf)).map(invariant),
     ...calm.flatMap(againstTuned),
     ...(recoveries.length > 0
       ? [
@@ -69,10 +73,9 @@ export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
       'sessions moved by another client',
       own.flatMap(({ movedSessions }) => movedSessions ?? []),
     ).map(invariant),
-    // A busy machine is no excuse for this one.
     ...none(
       'POSTs that arrived twice',
-      runs.flatMap(ownOf).map(({ repeatedPosts }) => repeatedPosts),
+      own.map(({ repeatedPosts }) => repeatedPosts),
     ).map(invariant),
     ...none('incidents not compared: a busy machine, or no peer', [runs.length - compared.length]),
   ];

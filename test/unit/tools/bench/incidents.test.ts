@@ -189,9 +189,12 @@ describe('judging', () => {
     );
   });
 
-  it('takes only repeated POSTs from a busy run, and does not pass it', () => {
-    expect(incidentNumbers([runOf([column('own', bad), column('peer')], BUSY)])).toMatchObject([
-      { figure: 'POSTs that arrived twice', met: false },
+  it('takes only invariants from a busy run, and does not pass it', () => {
+    const run = runOf([column('own', bad), column('peer')], { ...BUSY, goal: 'no harm' });
+    expect(incidentNumbers([run])).toMatchObject([
+      { figure: 'requests lost on healthy sites', kind: 'invariant', met: false },
+      { figure: 'sessions moved by another client', kind: 'invariant', met: false },
+      { figure: 'POSTs that arrived twice', kind: 'invariant', met: false },
       { figure: expect.stringContaining('not compared'), met: false },
     ]);
   });
