@@ -65,7 +65,7 @@ const afterPause = (path: string, headers = {}) => send({ path, headers: { ...LA
 const lookupsOf = (calls: readonly string[]) => [...new Set(calls)].filter((call) => call.endsWith('lookup'));
 const fetchesOf = (on: string) => product.origins[0]?.ledger.entries({ on }).length;
 
-/** The Directory's reply is held back until a lookup has been sent. */
+/** The Directory's reply is held back until a lookup has returned. */
 const ONE_TRIP = { 'test-hold': 'snapshot' };
 
 it('a hit after a pause takes one lookup, which is sent before the Directory replies', async () => {

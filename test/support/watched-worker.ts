@@ -3,7 +3,7 @@
 // `Test-Later-Ms` advances the edge's clock.
 // `Test-New-Isolate` serves the request from a new isolate of the same data center, with `Test-Admin-Token` as its
 // secret.
-// `Test-Fail` names methods that fail, and `Test-Hold` one whose reply is held until a lookup has been sent.
+// `Test-Fail` names methods that fail, and `Test-Hold` one whose reply is held until a lookup has returned.
 import { separateEdge } from '../../worker/isolate/compose.ts';
 import type { Edge } from '../../worker/isolate/edge.ts';
 import { serve } from '../../worker/serve.ts';
@@ -24,6 +24,7 @@ interface Isolate {
 }
 
 type Stub = Readonly<Record<string, (...args: unknown[]) => unknown>>;
+type ShardReply = { readonly header?: { newestAgoMs?: number } };
 
 /** An edge that makes its calls sequentially gets the held reply after this long. */
 const HOLD_MS_MAX = 1_000;
@@ -69,8 +70,9 @@ function watchedStub(stub: Stub, { calls, headers }: Isolate): Stub {
         calls.push((args[0] as { isEarly?: boolean } | undefined)?.isEarly ? `early ${name}` : name);
         if (headers.get('test-fail')?.split(' ').includes(name)) throw new Error('Network connection lost.');
         const reply = await stub[name]?.(...args);
-        const isHeld = () =>
-          headers.get('test-hold') === name && !calls.some((call) => call.endsWith('lookup'));
+        // The objects' clock is not advanced, so a shard would report a check from before the pause as recent.
+        delete (reply as ShardReply | undefined)?.header?.newestAgoMs;
+        const isHeld = () => headers.get('test-hold') === name && !calls.includes('lookup replied');
         for (let ms = 0; ms < HOLD_MS_MAX && isHeld(); ms += 5) await scheduler.wait(5);
         calls.push(`${name} replied`);
         return reply;
