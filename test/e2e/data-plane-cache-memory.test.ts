@@ -1,7 +1,13 @@
 // The cache with little memory left, and with clients that read slowly or not at all.
 // @module-tag slow
 import { once } from 'node:events';
-import { createServer, get, type IncomingMessage, type RequestListener } from 'node:http';
+import {
+  createServer,
+  get,
+  type IncomingMessage,
+  type RequestListener,
+  type ServerResponse,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -73,11 +79,11 @@ function serveAgain(served: { fetches: number; open: number }, listener: Request
 /** The origin sends one byte, and the rest once `gate` resolves. */
 function file(
   bytes: number,
-  { gate = Promise.resolve(), isChunked = false, folder = '', headers = {}, status = 200 } = {},
+  { gate = Promise.resolve(), isChunked = false, folder = '', headers = {} } = {},
 ) {
   return serve((_, response) => {
     response
-      .writeHead(status, { ...FRESH, ...headers, ...(isChunked ? {} : { 'content-length': bytes }) })
+      .writeHead(200, { ...FRESH, ...headers, ...(isChunked ? {} : { 'content-length': bytes }) })
       .write(pattern.subarray(0, 1));
     void gate.then(() => response.end(pattern.subarray(1, bytes)));
   }, folder);
@@ -143,24 +149,38 @@ async function untilStored(path: string): Promise<void> {
   (await openUntil(path, STORED_HIT)).destroy();
 }
 
-/** Takes 25 MiB of the first edge's budget, until the returned function is called. */
-function occupyBudget(): Promise<() => void> {
+/** Starts a fetch of 25 MiB at the first edge. The origin sends one byte, and waits for `finish` or `abort`. */
+async function holdFetch(request = {}, { status = 200, headers = {} } = {}) {
+  let held: ServerResponse;
+  const served = serve((_, response) => {
+    held = response.writeHead(status, { ...FRESH, ...headers, 'content-length': 25 * MIB });
+    held.write(pattern.subarray(0, 1));
+  });
+  const client = await open(served.path, request);
+  const finish = () => held.end(pattern.subarray(1, 25 * MIB));
+  const abort = () => {
+    held.destroy();
+    client.destroy();
+  };
+  return { served, client, finish, abort };
+}
+
+/** Returns a held fetch that has reserved its buffer, as soon as the fills of earlier tests have released theirs. */
+function holdBuffered(...args: Parameters<typeof holdFetch>) {
   return waitUntil(
     async () => {
-      const { gate, release } = closedGate();
-      const { path } = serve((_, response) => {
-        response.writeHead(200, { ...FRESH, 'content-length': 25 * MIB }).write('x');
-        void gate.then(() => response.destroy());
-      });
-      const status = statusOf((await open(path)).resume());
-      if (status.includes('; stored')) return release;
-      // Left open, this fetch could still get the memory that the next attempt needs.
-      release();
-      throw new Error(`Cache-Status: ${status}`);
+      const held = await holdFetch(...args);
+      if (statusOf(held.client).includes('; stored')) return held;
+      // Left open, this fetch could still get the memory that the next attempt needs, and so could each one after it.
+      held.abort();
+      throw new Error(`Cache-Status: ${statusOf(held.client)}`);
     },
     { pollMs: 200 },
   );
 }
+
+/** Takes 25 MiB of the first edge's budget, until the returned function is called. */
+const occupyBudget = async () => (await holdBuffered()).abort;
 
 describe('with the memory budget exhausted', () => {
   it('large bodies stream through, small ones are stored, and the memory is released', async () => {
@@ -363,36 +383,28 @@ describe('a paused client', () => {
   });
 
   /** Returns a paused client of a purged response, once its reader has looked for the rest at the changed origin. */
-  async function pauseOnPurged(
-    bytes: number,
-    again: RequestListener,
-    request = {},
-    head = {},
-  ): Promise<IncomingMessage | null> {
-    const { gate, release } = closedGate();
-    const purged = file(bytes, { gate, ...head });
-    const paused = await open(purged.path, request);
-    paths.set(purged.path, serveAgain(purged, again));
+  async function pauseOnPurged(again: RequestListener, request = {}, head = {}): Promise<IncomingMessage> {
+    const { served, client, finish } = await holdBuffered(request, head);
+    paths.set(served.path, serveAgain(served, again));
     // Before the body arrives, since a reader may move to the shard as soon as the response is stored.
-    await purge(purged.path);
-    release();
+    await purge(served.path);
+    finish();
+    const hasRefetched = async () => {
+      (await holdFetch()).abort();
+      return served.fetches > 1;
+    };
     try {
-      expect(statusOf(paused)).toContain('; stored');
-      const hasRefetched = async () => {
-        (await open(file(25 * MIB).path)).destroy();
-        return purged.fetches > 1;
-      };
       await waitUntil(hasRefetched, { timeoutMs: 20_000, pollMs: 200 });
-      return paused;
-    } catch {
-      // An earlier test still held the memory, or the kernel's buffers took the whole body.
-      paused.destroy();
-      return null;
+      return client;
+    } catch (error) {
+      // The kernel's buffers may have taken the whole body, so the caller tries again.
+      client.destroy();
+      throw error;
     }
   }
 
   it('keeps its buffer if the response was purged and the origin has changed', async () => {
-    await expectBody(await waitUntil(() => pauseOnPurged(25 * MIB, changed)), 25 * MIB);
+    await expectBody(await waitUntil(() => pauseOnPurged(changed)), 25 * MIB);
   });
 
   it('requests the same range again if its response is a 206', async () => {
@@ -404,10 +416,7 @@ describe('a paused client', () => {
       ranges.add(request.headers.range);
       response.writeHead(206, { ...headers, 'content-length': bytes }).end(pattern.subarray(0, bytes));
     };
-    await expectBody(
-      await waitUntil(() => pauseOnPurged(bytes, again, { range }, { status: 206, headers })),
-      bytes,
-    );
+    await expectBody(await waitUntil(() => pauseOnPurged(again, { range }, { status: 206, headers })), bytes);
     expect([...ranges]).toEqual([range]);
   });
 
