@@ -60,7 +60,10 @@ export function incidentsTable(report: IncidentsReport): string {
       : []),
     ...runs
       .filter(wasTooBusy)
-      .map(({ name, stallMs }) => `Too busy to judge ${name}: a stall of ${stallMs} ms.`),
+      .map(
+        ({ name, stallMs }) =>
+          `Too busy to judge more than the invariants of ${name}: a stall of ${stallMs} ms.`,
+      ),
     ...tables,
     '',
     'Totals, including incidents on a busy machine',

@@ -80,3 +80,6 @@ export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
     ...none('incidents not compared: a busy machine, or no peer', [runs.length - compared.length]),
   ];
 }
+
+export const breaksInvariant = (run: Run): boolean =>
+  incidentNumbers([run]).some(({ kind, met }) => kind === 'invariant' && !met);

@@ -8,7 +8,7 @@ import { commitOf, describeEnvironment } from '../report/environment.ts';
 import { namedList, within } from '../support/list-options.ts';
 import { peerContender, roundelContenders } from './contenders.ts';
 import { INCIDENTS, type Incident } from './incidents.ts';
-import { incidentNumbers, wasTooBusy } from './judge.ts';
+import { breaksInvariant, incidentNumbers, wasTooBusy } from './judge.ts';
 import { PEERS } from './peers.ts';
 import { play, type Run } from './play.ts';
 
@@ -82,7 +82,7 @@ export async function runIncidents(
 
 /**
  * Incidents mostly wait, so several run at a time, but only one starts its processes. One that met a busy machine is
- * played once more, unless that would hide a repeated POST.
+ * played once more, unless that would hide a broken invariant.
  */
 export async function playAll(
   incidents: readonly Incident[],
@@ -99,7 +99,7 @@ export async function playAll(
   const work = async () => {
     for (const [i, incident] of waiting) {
       const run = await playInTurn(incident);
-      const isFinal = !wasTooBusy(run) || run.columns.some(({ repeatedPosts }) => repeatedPosts > 0);
+      const isFinal = !wasTooBusy(run) || breaksInvariant(run);
       runs[i] = isFinal ? run : await playInTurn(incident);
     }
   };

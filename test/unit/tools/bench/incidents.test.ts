@@ -227,6 +227,17 @@ describe('the order of play', () => {
     ['a calm incident once', runOf([]), 1],
     ['a busy one twice', runOf([], BUSY), 2],
     ['a busy one with a repeated POST once', runOf([column('own', { repeatedPosts: 1 })], BUSY), 1],
+    ['a busy one with a moved session once', runOf([column('own', { movedSessions: 1 })], BUSY), 1],
+    [
+      'a busy one that harmed a healthy site once',
+      runOf([column('own', { failedGets: 1 })], { ...BUSY, goal: 'no harm' }),
+      1,
+    ],
+    [
+      'a busy one that only missed a goal twice',
+      runOf([column('own', { failedGets: 1 })], { ...BUSY, goal: 'no request lost' }),
+      2,
+    ],
   ])('plays %s', async (_, run, expected) => {
     let plays = 0;
     await playAll(INCIDENTS.slice(0, 1), 2, async (_incident, onStarted) => {
