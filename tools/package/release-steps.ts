@@ -1,11 +1,11 @@
 // The steps of `npm run test:release`: the gate, which a release must pass, and longer ones that run only by name.
+// Every commit passes `.ci/run`, so the gate repeats only its quick checks, and otherwise runs what CI does not.
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { relative } from 'node:path';
 import { repository } from '../../local/support/repository.ts';
 import { LABS } from '../bench/labs.ts';
 import type { Step } from './run-steps.ts';
-import { PRODUCT, PRODUCT_AND_SUPPORT, WITHOUT_TEST_FILES } from './step-inputs.ts';
+import { ownInputs, PRODUCT, PRODUCT_AND_SUPPORT, readTree, WITHOUT_TEST_FILES } from './step-inputs.ts';
 
 type Command = Step['command'];
 
@@ -36,14 +36,7 @@ const CHECKED_LABS: Readonly<Record<string, readonly string[]>> = {
 
 const script = (name: string, ...args: string[]): Command => ['npm', 'run', '-s', name, '--', ...args];
 
-const vitest = (...projects: string[]): Command => [
-  'node',
-  VITEST,
-  'run',
-  '--mode=slow',
-  '--tags-filter=!registry',
-  ...projects.map((project) => `--project=${project}`),
-];
+const vitest = (...args: string[]): Command => ['node', VITEST, 'run', '--mode=slow', ...args];
 
 /** Long suites run in parts, so that an interruption costs minutes. */
 const inParts = (name: string, count: number, part: (index: number) => Omit<Step, 'name'>): Step[] =>
@@ -78,24 +71,25 @@ function listTests(): (...projects: string[]) => string[] {
 
 export function gateSteps(): Step[] {
   const testsOf = listTests();
-  const inner = ['node', 'simulation', 'workerd'];
-  const needsRegistry = (file: string) =>
-    /'registry'|@module-tag registry/.test(readFileSync(join(repository, file), 'utf8'));
+  const tree = readTree(repository);
+  const needsRegistry = (file: string) => /'registry'|@module-tag registry/.test(`${tree.get(file)}`);
+  // Only this fixture follows ROUNDEL_TEST_PROCESSES. Other tests would run exactly as they do in CI.
+  const startsProduct = (test: string) =>
+    ownInputs(tree, test).some((file) => /import {[^}]*\bstartProduct\b/.test(`${tree.get(file)}`));
+  const untagged = vitest('--project=node', '--project=workerd', '--tags-filter=!slow && !registry');
   return [
     { name: 'lint', command: script('lint') },
     { name: 'types', command: script('types') },
-    { name: 'repository', command: [...vitest('node'), ...OF_REPOSITORY] },
-    ...suite('unit', 1, vitest(...inner), testsOf(...inner)),
-    // Every commit passes these files with one process, so the gate runs them only with the objects in a second one.
-    ...suite('processes', 3, script('test:processes'), testsOf('e2e')),
-    ...suite('cloudflare', 1, vitest('e2e-cloudflare'), testsOf('e2e-cloudflare')),
+    { name: 'repository', command: vitest('--project=node', ...OF_REPOSITORY) },
+    ...suite('unit', 1, untagged, testsOf('node', 'workerd')),
+    ...suite('processes', 3, script('test:processes'), testsOf('e2e').filter(startsProduct)),
     ...suite('registry', 1, script('test:registry'), testsOf('e2e').filter(needsRegistry)),
     ...suite('clients', 1, script('test:clients'), testsOf('clients')),
     ...Object.entries(CHECKED_LABS).map(([name, flags]) => lab(name, '--check', ...flags)),
   ];
 }
 
-/** These repeat tests of the gate with more seeds, or measure only speed. */
+/** These repeat tests of CI with more seeds, or measure only speed. */
 export const FURTHER_STEPS: readonly Step[] = [
   ...inParts('whole', 4, (i) => ({ command: script('test:whole', `--shard=${i + 1}/4`) })),
   {

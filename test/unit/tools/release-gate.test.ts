@@ -26,13 +26,24 @@ function dueAfterEditing(path: string): string[] {
   );
 }
 
-it('runs every test file once, apart from the second world and the tests that need the registry', () => {
-  const isTest = (path: string) => /^test\/.*\.test\.ts$/.test(path) && !path.startsWith('test/exports/');
-  const run = steps
-    .filter(({ name }) => name !== 'cloudflare' && name !== 'registry')
-    .flatMap(({ command, tests }) => tests ?? command.filter(isTest));
-  expect(run.sort()).toEqual([...tree.keys()].filter(isTest));
+const testsOf = (step: string) =>
+  steps.filter(({ name }) => name.startsWith(step)).flatMap(({ tests = [] }) => tests);
+
+it('runs the tests that CI leaves out', () => {
+  const clients = [...tree.keys()].filter((path) => /^test\/clients\/.*\.test\.ts$/.test(path));
+  expect(testsOf('clients')).toEqual(clients);
+  expect(testsOf('registry')).toContain('test/e2e/getting-started.test.ts');
   expect(steps.filter(({ tests }) => tests?.length === 0)).toEqual([]);
+});
+
+it.each([
+  ['calls the fixture', 1, 'kill-backend'],
+  ['calls it through a helper', 1, 'data-plane-cache'],
+  ['starts its own processes', 0, 'start-signals'],
+])('runs a test that %s %i times with two processes', (_, times, name) => {
+  const file = `test/e2e/${name}.test.ts`;
+  expect(tree.has(file)).toBe(true);
+  expect(testsOf('processes').filter((test) => test === file)).toHaveLength(times);
 });
 
 it('checks each of its labs, and leaves out one that measures only speed', () => {
@@ -43,12 +54,12 @@ it('checks each of its labs, and leaves out one that measures only speed', () =>
 });
 
 it('repeats only an edited test', () => {
-  expect(dueAfterEditing('test/e2e/restart.test.ts')).toEqual([...ALWAYS, 'test/e2e/restart.test.ts']);
+  expect(dueAfterEditing('test/e2e/health.test.ts')).toEqual([...ALWAYS, 'test/e2e/health.test.ts']);
 });
 
 it('repeats the tests that read an edited page, also through a helper or by listing the pages', () => {
   const readers = ['test/scenarios/harm/harm.test.ts', 'test/unit/docs/config-examples.test.ts'];
-  const others = ['test/e2e/restart.test.ts', 'test/e2e/admin-api-guide.test.ts', 'lab:torture'];
+  const others = ['test/e2e/health.test.ts', 'test/clients/openapi.test.ts', 'lab:torture'];
   const due = dueAfterEditing('docs/caching.md');
   expect([...readers, ...others].filter((name) => due.includes(name))).toEqual(readers);
 });
