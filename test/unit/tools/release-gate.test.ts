@@ -29,6 +29,12 @@ function dueAfterEditing(path: string): string[] {
 const testsOf = (step: string) =>
   steps.filter(({ name }) => name.startsWith(step)).flatMap(({ tests = [] }) => tests);
 
+it('runs every test file once, apart from the end-to-end tests and the simulator', () => {
+  const isTest = (path: string) => /^test\/(?!exports\/|e2e\/|simulation\/profiles).*\.test\.ts$/.test(path);
+  const run = steps.flatMap(({ command, tests }) => tests ?? command).filter(isTest);
+  expect(run.sort()).toEqual([...tree.keys()].filter(isTest));
+});
+
 it('runs the tests that CI leaves out', () => {
   const clients = [...tree.keys()].filter((path) => /^test\/clients\/.*\.test\.ts$/.test(path));
   expect(testsOf('clients')).toEqual(clients);
