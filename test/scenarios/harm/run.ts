@@ -10,8 +10,8 @@ import { bundleWorker, WORKER_BUILD } from '../../support/run-metered.ts';
 import type { History } from './model/history.ts';
 import type { Site } from './model/site.ts';
 
-export interface Player {
-  play(site: Site): Promise<History>;
+export interface Player<S = Site, H = History> {
+  play(site: S): Promise<H>;
   close(): void;
 }
 
@@ -50,13 +50,19 @@ export interface Variant {
   readonly usesSockets?: boolean;
   /** They may change the product's code. */
   readonly plugins?: readonly Plugin[];
+  /** A Worker like worker/main.ts, for another kind of site. */
+  readonly entry?: string;
 }
 
-export async function openNodePlayer({ usesSockets = false, plugins = [] }: Variant = {}): Promise<Player> {
+export async function openNodePlayer<S = Site, H = History>({
+  usesSockets = false,
+  plugins = [],
+  entry = ENTRY,
+}: Variant = {}): Promise<Player<S, H>> {
   const workerData = {
     usesSockets,
     product: await scriptOf(join(import.meta.dirname, 'worker/product.ts'), SIMULATED_SOCKETS, ...plugins),
-    world: await scriptOf(ENTRY, WITHOUT_PRODUCT),
+    world: await scriptOf(entry, WITHOUT_PRODUCT),
   };
   // The Worker replaces the clock and the timers, so it needs globals of its own.
   const thread = new Worker(new URL('node/thread.ts', import.meta.url), { workerData });

@@ -1,25 +1,15 @@
 // Sends a site's visits and purges to the real `serve()`, and records what happens.
 
-import { REGION_LOCATIONS, regionOf } from '../../../../tools/cost/meter/geography.ts';
 import { meteredEnv } from '../../../../tools/cost/meter/metered-env.ts';
 import { objectsDue } from '../../../../tools/cost/meter/metered-object.ts';
 import { enableObjectFaults } from '../../../../tools/cost/meter/network.ts';
-import { inCenter } from '../../../../tools/cost/meter/platform.ts';
-import {
-  advanceTo,
-  now,
-  pause,
-  recordActivity,
-  START_MS,
-} from '../../../../tools/cost/meter/virtual-time.ts';
-import { separateEdge } from '../../../../worker/isolate/compose.ts';
+import { advanceTo, now, pause, START_MS } from '../../../../tools/cost/meter/virtual-time.ts';
 import type { Edge } from '../../../../worker/isolate/edge.ts';
-import { serve } from '../../../../worker/serve.ts';
 import type { Env } from '../../../../worker/types/env.ts';
-import { Invocation } from '../../worker/invocation.ts';
 import type { History, OwnerView } from '../model/history.ts';
 import { Origin } from '../model/origin.ts';
 import { type ApiCall, type Purge, type Site, type Visit, WEBHOOK_URL } from '../model/site.ts';
+import { send, startEdge } from './isolates.ts';
 import { elapsedMs, installOrigin, SERVER_HEADER } from './origin-fetch.ts';
 
 const SITE = 'https://shop.test';
@@ -165,25 +155,12 @@ export class SitePlay {
   }
 
   #send(name: string, isolate: number, target: string, init: RequestInit) {
-    const center = this.#site.centers?.[isolate];
-    const place = center !== undefined && {
-      cf: { colo: `DC${center}`, ...REGION_LOCATIONS[regionOf(center)] },
-    };
     const edge = this.#edges.get(isolate) ?? this.#start(isolate);
-    const invocation = new Invocation(name);
-    const exchange = async (context: ExecutionContext) => {
-      const response = await serve(new Request(SITE + target, { ...init, ...place }), edge, context);
-      const text = await response.text();
-      recordActivity();
-      return { status: response.status, headers: response.headers, text };
-    };
-    // Self-hosted processes share no Cache API.
-    return inCenter(center ?? isolate, () => invocation.run(exchange)).finally(() => invocation.close());
+    return send(name, { edge, isolate, center: this.#site.centers?.[isolate] }, SITE + target, init);
   }
 
   #start(isolate: number): Edge {
-    const { ROUNDEL_ONE_MACHINE: _, ...worldwide } = this.#env;
-    const edge = separateEdge(meteredEnv(this.#site.centers === null ? { ...this.#env } : worldwide));
+    const edge = startEdge(this.#env, this.#site.centers !== null);
     // The log does not say in which isolate a circuit is open.
     const log = edge.telemetry.event.bind(edge.telemetry);
     edge.telemetry.event = (event, context) => {

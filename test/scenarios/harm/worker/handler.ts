@@ -1,0 +1,28 @@
+// The handler that prepares the simulated world for a site, and then plays it.
+import { GRAIN_MS } from '../../../../tools/cost/meter/geography.ts';
+import { enableLatency } from '../../../../tools/cost/meter/network.ts';
+import { enableCacheLatency, installSeededRandom } from '../../../../tools/cost/meter/platform.ts';
+import { settle, useTimeSteps } from '../../../../tools/cost/meter/virtual-time.ts';
+import world from '../../../../tools/cost/meter/world-worker.ts';
+import type { Env } from '../../../../worker/types/env.ts';
+import { Invocation } from '../../worker/invocation.ts';
+import type { Site } from '../model/site.ts';
+
+Invocation.ownTimers();
+
+export const handlerOf = <S extends Pick<Site, 'seed' | 'centers'>>(
+  play: (site: S, env: Env) => Promise<unknown>,
+): ExportedHandler<Env> => ({
+  async fetch(request, env, context) {
+    if (new URL(request.url).pathname !== '/__meter/site') return world.fetch(request, env, context);
+    const site = await request.json<S>();
+    await settle();
+    useTimeSteps(GRAIN_MS);
+    installSeededRandom(site.seed);
+    if (site.centers !== null) {
+      enableLatency();
+      enableCacheLatency();
+    }
+    return Response.json(await play(site, env));
+  },
+});
