@@ -6,6 +6,7 @@
 import type { ConfigVersion, VersionSummary } from '../core/api/config.ts';
 import type { ConfigFileStatus } from '../core/api/status.ts';
 import type { RetentionRequest } from '../core/backup/retention.ts';
+import type { FileComparison } from '../core/config/file-headers.ts';
 import type { Discovery } from '../core/config/schema/discovery-schema.ts';
 import type { Findings } from '../core/discovery/lookup-state.ts';
 import type { LoggedPurge } from '../core/purging/rollback-detector.ts';
@@ -81,6 +82,10 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     // A changed file is given again to the real state.
     if (options.isForced) refuseOnStateCopy(this.env);
     return this.#configuration.adoptFile(document, digest, options);
+  }
+
+  compareFile(document: unknown, digest: string): Promise<FileComparison> {
+    return this.#configuration.compareFile(document, digest);
   }
 
   fileStatus(): Promise<ConfigFileStatus | null> {

@@ -6,3 +6,8 @@ export const FILE_DIGEST_FIELD = 'Roundel-Config-File';
 export const FILE_NAME_FIELD = 'Roundel-Config-Name';
 /** Applies the server's own file even if it is the one last given. */
 export const FILE_FORCE_FIELD = 'Roundel-Config-Force';
+/** Changes nothing, and responds with a `FileComparison` as `file`. */
+export const FILE_COMPARE_FIELD = 'Roundel-Config-Compare';
+
+/** How a file compares with the one last given. `unknown`: the record is an earlier release's, and cannot tell. */
+export type FileComparison = 'changed' | 'unchanged' | 'unknown';

@@ -5,8 +5,9 @@
 import type { ConfigVersion, VersionSummary } from '../../core/api/config.ts';
 import type { ConfigFileStatus } from '../../core/api/status.ts';
 import { meaningDigest } from '../../core/config/content-digest.ts';
+import type { FileComparison } from '../../core/config/file-headers.ts';
 import { homeProblem } from '../../core/config/named-objects.ts';
-import type { Config } from '../../core/config/schema/schema.ts';
+import type { Config, ConfigDocument } from '../../core/config/schema/schema.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import type { FieldError } from '../../core/config/values/field-error.ts';
 import type { AcceptedChange, ChangeSource } from '../../core/directory/plan-config-change.ts';
@@ -39,14 +40,25 @@ export class Configuration {
   }
 
   async adoptFile(document: unknown, digest: string, { name, isForced }: FileOptions): Promise<ChangeReply> {
-    const { witnesses, meta, config, givenFile } = this.#state;
+    const { witnesses, meta, config, versions, givenFile } = this.#state;
     await witnesses.ready();
-    const isSame = givenFile.matches(document) ?? meta.read('fileDigest') === digest;
-    if (isForced || !isSame)
+    const comparison = isForced ? 'changed' : givenFile.compare(document, digest, versions);
+    if (comparison === 'changed')
       return this.#changeAndConfirm(replacement(document, 'file'), { type: 'file', digest, name });
-    if (name !== givenFile.name())
-      await this.#state.commitWithWitness(() => givenFile.record(document, name));
+    if (name !== givenFile.name() || !givenFile.isReliable()) {
+      await this.#state.commitWithWitness(() => {
+        givenFile.record(document, name);
+        // Otherwise the next edit of the file would seem to ask for a resize.
+        if (comparison === 'unknown') meta.write('fileShards', (document as ConfigDocument).shards ?? {});
+      });
+    }
     return { type: 'unchanged', ...this.#currentAfter(config.orEmpty()) };
+  }
+
+  async compareFile(document: unknown, digest: string): Promise<FileComparison> {
+    const { witnesses, versions, givenFile } = this.#state;
+    await witnesses.ready();
+    return givenFile.compare(document, digest, versions);
   }
 
   /** Makes the document that ships with the Worker the current version, or returns why not. */

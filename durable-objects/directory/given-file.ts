@@ -2,9 +2,11 @@
 // `roundel config put`. A start or a deployment with the same content keeps what the API has changed since.
 
 import { contentDigest, meaningDigest } from '../../core/config/content-digest.ts';
+import type { FileComparison } from '../../core/config/file-headers.ts';
 import { SHIPPED_CONFIG } from '../../core/config/shipped-config.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { MetaStore } from './meta-store.ts';
+import type { VersionStore } from './version-store.ts';
 
 /** A bundle does not know the names of its sources, so this is the one that projects use. */
 const SHIPPED_NAME = 'roundel.json';
@@ -15,15 +17,21 @@ interface Given {
   readonly digest: string;
   /** Release 0.5.0 records none. */
   readonly meaning?: string;
+  /**
+   * Absent in the records of two releases. 0.5.0 records a put of any file with the same name, and 0.6.0 misses a file
+   * that is reverted after a reload.
+   */
+  readonly isReliable?: true;
   /** Without its folder. Absent for the demo, `--origin` and a deployment. */
   readonly name?: string | undefined;
   /** Present while a file that was put is ahead of the deployed one. `variables` is a digest. */
   readonly ahead?: { readonly at: number; readonly variables: string };
 }
 
-const digestsOf = (document: unknown) => ({
+const recordOf = (document: unknown): Given => ({
   digest: contentDigest(document),
   meaning: meaningDigest(document),
+  isReliable: true,
 });
 
 export class GivenFile {
@@ -44,10 +52,29 @@ export class GivenFile {
     return SHIPPED_CONFIG.digest() === null ? this.#read()?.name : SHIPPED_NAME;
   }
 
-  /** Null if there is no record, as in a state of release 0.4.0 or earlier. */
-  matches(document: unknown): boolean | null {
+  matches(document: unknown): boolean {
+    return this.#read()?.digest === contentDigest(document);
+  }
+
+  isReliable(): boolean {
+    return this.#read()?.isReliable === true;
+  }
+
+  /** Decides whether a start applies the document. `fileDigest` is all that releases up to 0.4.0 record. */
+  compare(document: unknown, fileDigest: string, versions: VersionStore): FileComparison {
     const given = this.#read();
-    return given ? given.digest === contentDigest(document) : null;
+    const wasUploadedLast = this.#meta.read('fileDigest') === fileDigest;
+    if (given ? this.matches(document) : wasUploadedLast) return 'unchanged';
+    if (given?.name === undefined || given.isReliable) return 'changed';
+    const { createdBy, config } = versions.current();
+    const runsFile = createdBy === 'file' || given.meaning === meaningDigest(config);
+    if (runsFile) return 'changed';
+    // Content that has run before may have been in the file already when the API changed the configuration.
+    const digest = contentDigest(document);
+    const hasRun =
+      wasUploadedLast ||
+      versions.list().some(({ version }) => contentDigest(versions.find(version)?.config) === digest);
+    return hasRun ? 'unknown' : 'changed';
   }
 
   differsFrom(document: unknown): boolean {
@@ -72,12 +99,12 @@ export class GivenFile {
   }
 
   record(document: unknown, name?: string): void {
-    this.#write({ ...digestsOf(document), name });
+    this.#write({ ...recordOf(document), name });
   }
 
   recordPut(document: unknown, at: number): void {
     const ahead = SHIPPED_CONFIG.digest() !== null && { at, variables: this.#variables() };
-    this.#write({ ...digestsOf(document), name: this.name(), ...(ahead && { ahead }) });
+    this.#write({ ...recordOf(document), name: this.name(), ...(ahead && { ahead }) });
   }
 
   /**

@@ -7,6 +7,7 @@ import type { ResizePreview, ShardJobState, ShardJobStatus } from '../../core/ap
 import type { ConfigFileStatus } from '../../core/api/status.ts';
 import type { Retention, RetentionRequest } from '../../core/backup/retention.ts';
 import type { ConfigDiff } from '../../core/config/diff.ts';
+import type { FileComparison } from '../../core/config/file-headers.ts';
 import type { ConfigPreview } from '../../core/config/preview.ts';
 import type { Discovery } from '../../core/config/schema/discovery-schema.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
@@ -201,6 +202,8 @@ export interface DirectoryRpc {
    * last one.
    */
   adoptFile(document: unknown, digest: string, options?: FileOptions): Promise<ChangeReply>;
+  /** What `adoptFile` would decide. Earlier releases lack this call. */
+  compareFile(document: unknown, digest: string): Promise<FileComparison>;
   /** Null if the deployment has no configuration file. Earlier releases lack this call. */
   fileStatus(): Promise<ConfigFileStatus | null>;
   /**

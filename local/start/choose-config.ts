@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { documentDigest } from './config/adopt-config.ts';
 import { PROJECT_FILE } from './config/config-bytes.ts';
-import { type InitialConfig, isMarked, readConfigFile } from './config/initial-config.ts';
+import { type InitialConfig, isLastOfOrigins, readConfigFile } from './config/initial-config.ts';
 import { type Origins, originsConfig } from './config/origins-config.ts';
 import type { StartOptions } from './start-options.ts';
 
@@ -25,7 +25,7 @@ export function configOfOrigins(origins: Origins, stateFolder: string): InitialC
     { ...origins, passHost: false },
     documentDigest(JSON.stringify(sorted)).slice(0, 8),
   );
-  if (origins.passHost === undefined && isMarked(earlier, stateFolder)) return earlier;
+  if (origins.passHost === undefined && isLastOfOrigins(earlier, stateFolder)) return earlier;
   // Cached responses belong to a route id, and those of an earlier start may be from quite another site. So each
   // configuration keeps a number of its own, which is its line in this file.
   const file = join(stateFolder, 'origin-routes');
@@ -34,5 +34,5 @@ export function configOfOrigins(origins: Origins, stateFolder: string): InitialC
   if (!known.includes(digest)) appendFileSync(file, `\n${digest}`);
   const id = known.includes(digest) ? known.indexOf(digest) : known.length;
   // What release 0.4.0 made of the command stays too.
-  return configOf(origins, id, isMarked(configOf(origins, id), stateFolder));
+  return configOf(origins, id, isLastOfOrigins(configOf(origins, id), stateFolder));
 }

@@ -10,12 +10,7 @@ import { rolesOf, socketFolder } from '../workerd/edge-processes.ts';
 import { type ServedEdge, type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { UnusableConfig } from '../workerd/unusable-config.ts';
 import { DEMO_ORIGINS, demoConfig, isDemoConfig } from './config/demo-config.ts';
-import {
-  dropMarkerIfStateMayBeEmpty,
-  type InitialConfig,
-  rememberSource,
-  uploadsAtStart,
-} from './config/initial-config.ts';
+import { configSteps, type InitialConfig } from './config/initial-config.ts';
 import { withRetries } from './config/with-retries.ts';
 import { copyIfFull, restartWhenFree } from './full-disk.ts';
 import { checkPorts } from './host/preflight.ts';
@@ -53,9 +48,8 @@ export async function firstStart(
   const services = await startHostServices(plan, generation, context, copy);
   if (options.accessLog === '-') firstProcess.onLine = (line) => services.accessLog?.write(line);
   const { config, offerMocks } = await prepareMocks(plan, context);
-  dropMarkerIfStateMayBeEmpty(state);
-  const uploads = uploadsAtStart(config, state, notify, copy !== null);
-  const edge = await serveConfigured(plan, uploads, services.serving).catch((error: unknown) => {
+  const { upload, report } = configSteps(config, state.path, notify, copy !== null);
+  const edge = await serveConfigured(plan, upload, services.serving).catch((error: unknown) => {
     throw error instanceof UnusableConfig ? withWayOut(error, state.path) : error;
   });
   // The copy lacks the files of the alarms, which is no damage.
@@ -63,8 +57,7 @@ export async function firstStart(
   const supervised = await superviseEdge(plan, services, edge, context);
   // This resolves an incident that an earlier run may have left open.
   supervised.events.post('reload-succeeded', 'config');
-  if (config !== null) await rememberSource(config, state.path);
-  await uploads.report(edge.control, flagsOf(plan));
+  await report(edge.control, flagsOf(plan));
   // The API may have pointed the configuration at the mocks. A project's file and `--origin` mean the user's own servers.
   const mayNeedMocks = offerMocks !== null && given?.type === 'file' && !fileOf(plan)?.isFound;
   // Every change of the configuration is an event.
@@ -153,7 +146,7 @@ async function prepareMocks(
 
 async function serveConfigured(
   { options, given }: StartPlan,
-  { before, after }: ReturnType<typeof uploadsAtStart>,
+  upload: ServeOptions['prepare'],
   serving: ServeOptions,
 ): Promise<ServedEdge> {
   if (options.plain) notify('plain start: one process, without roundel restart or --backups');
@@ -163,11 +156,7 @@ async function serveConfigured(
   const mayLimit = options.processes === null && processes > 1;
   // The file is usually what the edge serves, so that the processes need not be started a second time.
   const expectsLimit = mayLimit && given !== null && setsConcurrencyLimit(JSON.parse(given.text));
-  const edge = await serve(expectsLimit, before && ((control) => before(withRetries(control))));
-  const isOutdated = await after?.(withRetries(edge.control)).catch(async (error: unknown) => {
-    await edge.workerd.stop();
-    throw error;
-  });
+  const edge = await serve(expectsLimit, upload && ((control) => upload(withRetries(control))));
   // The API may have changed the configuration.
   const isLimited =
     mayLimit && setsConcurrencyLimit((await configInUse({ control: withRetries(edge.control) })) ?? {});
@@ -177,7 +166,7 @@ async function serveConfigured(
         '(maxInFlight), which each process would count separately',
     );
   }
-  if (!isOutdated && isLimited === expectsLimit) return edge;
+  if (isLimited === expectsLimit) return edge;
   await edge.workerd.stop();
   return serve(isLimited);
 }

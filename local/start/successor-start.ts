@@ -9,12 +9,7 @@ import { rolesOf } from '../workerd/edge-processes.ts';
 import { type ServeOptions, serveEdge } from '../workerd/serve-edge.ts';
 import { canCallOnSockets } from '../workerd/socket-calls.ts';
 import { PROJECT_FILE } from './config/config-bytes.ts';
-import {
-  adoptionOf,
-  dropMarkerIfStateMayBeEmpty,
-  rememberSource,
-  uploadsAtStart,
-} from './config/initial-config.ts';
+import { configSteps, decideOn } from './config/initial-config.ts';
 import { secretsToBorrow } from './config/needed-secrets.ts';
 import { checkLater } from './config/run-check.ts';
 import { withRetries } from './config/with-retries.ts';
@@ -35,21 +30,14 @@ export async function successorStart(
   const { options, state, given } = plan;
   const generation = { number: succession.generation, socketFolder: succession.socketFolder };
   const old = await readDescription(generation.socketFolder);
-  dropMarkerIfStateMayBeEmpty(state);
-  const { before: upload, report } = uploadsAtStart(given, state, warn);
-  // A file that was only found may turn out to be ignored.
-  const changed =
-    given?.type === 'file' && upload && (!given.isFound || given.path === old?.file) ? given : null;
-  const checkSecrets = async (config: object, variables: StartPlan['variables'] | null) => {
-    const [inUse, wanted] = await Promise.all([
-      secretsIn(JSON.stringify(config)),
-      changed && secretsIn(changed.text),
-    ]);
-    return secretsToBorrow({ inUse, wanted: wanted ?? inUse, old: variables, own: plan.variables });
-  };
-  const borrowed = old?.config ? await checkSecrets(old.config, old.variables) : {};
-  for (const name of Object.keys(borrowed))
-    warn(`${name} stays until the next restart, since the previous configuration needs it`);
+  const { upload, report } = configSteps(given, state.path, warn);
+  const secretsOf = async (config: object, variables: StartPlan['variables'] | null) => ({
+    inUse: await secretsIn(JSON.stringify(config)),
+    old: variables,
+    own: plan.variables,
+  });
+  const secrets = old?.config ? await secretsOf(old.config, old.variables) : null;
+  const borrowed = secrets ? secretsToBorrow({ ...secrets, wanted: [] }) : {};
   if (!canCallOnSockets())
     warn(
       'warning: without Linux and perl, a restart can fail the requests of connections that open just then',
@@ -57,12 +45,22 @@ export async function successorStart(
   const running = { ...plan, variables: { ...plan.variables, ...borrowed } };
   const services = await startHostServices(running, generation, context);
 
-  const needsFile = await rehearse(
+  const isChangedAt = async (control: Control) =>
+    given !== null && (await decideOn(withRetries(control), given, state.path)).decision === 'changed';
+  const { isChanged, needsFile } = await rehearse(
     services.serving,
-    preparing(given && adoptionOf(given, state.path, undefined, true)),
+    isChangedAt,
+    preparing(configSteps(given, state.path, () => {}, true).upload),
   );
+  const changed = isChanged && given?.type === 'file' ? given : null;
+  const wanted = changed && (await secretsIn(changed.text));
+  const checkSecrets = (known: NonNullable<typeof secrets>) =>
+    secretsToBorrow({ ...known, wanted: wanted ?? known.inUse });
+  if (secrets) checkSecrets(secrets);
+  for (const name of Object.keys(borrowed))
+    warn(`${name} stays until the next restart, since the previous configuration needs it`);
   // Visitors must meet neither a configuration that this release cannot use, nor an older one than they have had.
-  const prepare = needsFile || old?.isOnCopy ? preparing(upload) : null;
+  const prepare = needsFile || (isChanged && old?.isOnCopy) ? preparing(upload) : null;
   const inherited = await takeOver(process);
   const roles = rolesOf(succession.processes);
   const edge = await serveEdge({
@@ -73,7 +71,7 @@ export async function successorStart(
   });
   try {
     const api = clientOf(withRetries(edge.control));
-    if (!old?.config) await checkSecrets((await api.config()).config, null);
+    if (!secrets) checkSecrets(await secretsOf((await api.config()).config, null));
     if (changed) {
       // Only the Directory knows whether the file suits the stored shards.
       const { errors } = await api.putConfig(JSON.parse(changed.text), { dryRun: true });
@@ -93,7 +91,9 @@ export async function successorStart(
   let problem: string | null = null;
   try {
     // Only now, since the old processes may lack a secret that the file names.
-    if (!prepare) await upload?.(withRetries(untilApplied(edge.control)));
+    if (isChanged && !prepare) await upload?.(withRetries(untilApplied(edge.control)));
+    // An unchanged file is recorded too, unless a reload has overtaken it since the rehearsal.
+    if (!isChanged && !(await isChangedAt(edge.control))) await upload?.(withRetries(edge.control));
     supervised.events.post('reload-succeeded', 'config');
   } catch (error) {
     problem = `${sentenceOf(error)}; the new process serves the previous configuration`;
@@ -101,7 +101,6 @@ export async function successorStart(
     const reason = 'the edge rejected it; stderr has the details';
     supervised.events.post('reload-failed', 'config', { path: options.config ?? PROJECT_FILE, reason });
   }
-  if (given !== null) await rememberSource(given, state.path);
   await report(edge.control, flagsOf(plan));
   const published = await publishEdge(running, supervised, context);
   offerHandover(process, edge, supervised.supervisor, context.onRetired);

@@ -20,10 +20,6 @@ export function objectId(className: string, name: string): string {
 export const replicasFolder = (objectsFolder: string): string =>
   join(objectsFolder, uniqueKeyOf('ShardReplica'));
 
-/** True if the Directory, which stores the configuration, has a file. */
-export const hasDirectory = (objectsFolder: string): boolean =>
-  existsSync(join(objectsFolder, uniqueKeyOf('Directory'), `${objectId('Directory', 'directory')}.sqlite`));
-
 /** True if a replica of any shard has a file. */
 export function hasReplicas(objectsFolder: string): boolean {
   const folder = replicasFolder(objectsFolder);

@@ -1,4 +1,4 @@
-// Which processes `npm start` starts: one guard, and a private workerd only for a changed configuration.
+// Which processes `npm start` starts: one guard, and a private workerd that takes the configuration.
 // @module-tag slow
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,9 +25,7 @@ const GUARD = 'guard-workerd';
 const WITH_PROCESSES = onlyIf(await canSharePorts(), 'this system cannot share a port between processes');
 
 let folder = '';
-let written = '';
 beforeEach(() => {
-  written = '';
   folder = mkdtempSync(join(tmpdir(), 'roundel-children-'));
 });
 afterEach(async () => {
@@ -38,10 +36,7 @@ afterEach(async () => {
 const site = (body: string) => ({ routes: [{ id: 'all', respond: { body } }] });
 
 function start(config: object, args = ['--processes', '1']): StartCommand {
-  const text = JSON.stringify(config);
-  // A file that was written again may have been reverted, so a start uploads it.
-  if (text !== written) writeFileSync(join(folder, 'config.json'), text);
-  written = text;
+  writeFileSync(join(folder, 'config.json'), JSON.stringify(config));
   const own = ['--port', '0', '--no-mocks', '--state', 'state', '--config', 'config.json'];
   return runStart({ folder, command: START, args: [...own, ...args] });
 }
@@ -63,9 +58,9 @@ async function serve(config: object, args?: string[], use?: (api: ApiClient) => 
   return { body, workerds: spawned(command, WORKERD).length };
 }
 
-it('starts a private workerd only for a changed file, and none for an invalid one', async () => {
+it('starts a private workerd for a valid file, and none for an invalid one', async () => {
   expect(await serve(site('one'))).toEqual({ body: 'one', workerds: 2 });
-  expect(await serve(site('one'))).toEqual({ body: 'one', workerds: 1 });
+  expect(await serve(site('one'))).toEqual({ body: 'one', workerds: 2 });
   expect(await serve(site('two'))).toEqual({ body: 'two', workerds: 2 });
   expect(hasReplicas(join(folder, 'state/objects'))).toBe(false);
 
@@ -76,9 +71,9 @@ it('starts a private workerd only for a changed file, and none for an invalid on
 
   const store = (api: ApiClient) =>
     waitUntil(async () => (await api.send('/v1/kv/app/key', { method: 'PUT', json: 1 })).ok);
-  expect(await serve(site('two'), undefined, store)).toEqual({ body: 'two', workerds: 1 });
+  expect(await serve(site('two'), undefined, store)).toEqual({ body: 'two', workerds: 2 });
   expect(hasReplicas(join(folder, 'state/objects'))).toBe(true);
-  expect(await serve(site('two'))).toEqual({ body: 'two', workerds: 1 });
+  expect(await serve(site('two'))).toEqual({ body: 'two', workerds: 2 });
 });
 
 it('applies an unchanged file again if the stored configuration is damaged or gone', async () => {
@@ -92,11 +87,11 @@ it('applies an unchanged file again if the stored configuration is damaged or go
   expect(await serve(site('one'))).toEqual({ body: 'one', workerds: 2 });
 });
 
-it('starts once for an unchanged file with a concurrency limit, unless the API has removed it', async () => {
+it('starts its public workerd once for an unchanged file with a concurrency limit, unless the API has removed it', async () => {
   const backends = [{ id: 'a', url: 'http://127.0.0.1:1', maxInFlight: 1 }];
   const limited = { ...site('one'), pools: { web: { backends } } };
   await serve(limited, []);
-  expect(await serve(limited, [], (api) => api.putConfig(site('api')))).toEqual({ body: 'one', workerds: 1 });
+  expect(await serve(limited, [], (api) => api.putConfig(site('api')))).toEqual({ body: 'one', workerds: 2 });
   const command = start(limited, []);
   expect(await (await fetch((await command.ready()).url)).text()).toBe('api');
   expect(spawned(command, WORKERD).filter(isRunning)).toHaveLength(await processesToRun(null, () => {}));

@@ -92,8 +92,6 @@ it('decides by content whether a put is of its own file, and names the version t
   await waitUntil(() => first.stderr().includes('which is unchanged'));
   await first.stop();
 
-  // Without the marker, the Directory alone decides.
-  rmSync(join(folder, 'state/config-given'));
   const second = await start();
   expect(await second.body()).toBe('elsewhere');
   write(saying('edited'));

@@ -4,7 +4,13 @@
 
 import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
-import { FILE_DIGEST_FIELD, FILE_NAME_FIELD } from '../../../core/config/file-headers.ts';
+import type { ConfigChanged } from '../../../core/api/config.ts';
+import {
+  FILE_COMPARE_FIELD,
+  FILE_DIGEST_FIELD,
+  FILE_NAME_FIELD,
+  type FileComparison,
+} from '../../../core/config/file-headers.ts';
 import { ApiError } from '../../../worker/api/client.ts';
 import { StartError } from '../../support/start-error.ts';
 import { type Control, clientOf } from '../../workerd/call-edge.ts';
@@ -20,15 +26,25 @@ export async function adoptConfig(
   notify: (line: string) => void = () => {},
   file?: string,
 ): Promise<number> {
-  const headers = {
-    'Content-Type': 'application/json',
-    [FILE_DIGEST_FIELD]: documentDigest(text),
-    ...(file && nameHeader(file)),
-  };
+  const reply = await putFile<ConfigChanged>(control, text, what, file ? nameHeader(file) : {});
+  for (const { path, message } of reply.warnings ?? []) notify(`warning: ${path}: ${message}`);
+  return reply.version;
+}
+
+/** Asks the Directory what `adoptConfig` would do. */
+export async function compareConfig(control: Control, text: string, what: string): Promise<FileComparison> {
+  return (await putFile<{ file: FileComparison }>(control, text, what, { [FILE_COMPARE_FIELD]: '1' })).file;
+}
+
+async function putFile<Reply>(
+  control: Control,
+  body: string,
+  what: string,
+  more: Record<string, string>,
+): Promise<Reply> {
+  const headers = { 'Content-Type': 'application/json', [FILE_DIGEST_FIELD]: documentDigest(body), ...more };
   try {
-    const { version, warnings = [] } = await clientOf(control).putConfig(text, { headers });
-    for (const { path, message } of warnings) notify(`warning: ${path}: ${message}`);
-    return version;
+    return JSON.parse(await clientOf(control).text('/v1/config', { method: 'PUT', body, headers }));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     if (error.status === 0) throw error.cause;

@@ -6,15 +6,14 @@ import { asSavedVersion, readDocument } from '../../../core/config/read-document
 import { type LoopbackService, serveOnLoopback } from '../../support/http.ts';
 import { configBytes } from './config-bytes.ts';
 import { fileInUse } from './file-in-use.ts';
-import { markEdited } from './initial-config.ts';
 
 /** Responds to `/DIGEST` with 204 if the file has that content, and otherwise with 404. */
 export const serveConfigFile = (stateFolder: string): Promise<LoopbackService> =>
   serveOnLoopback(({ url = '' }, response) =>
-    response.writeHead(claim(stateFolder, url.slice(1)) ? 204 : 404).end(),
+    response.writeHead(hasContent(stateFolder, url.slice(1)) ? 204 : 404).end(),
   );
 
-function claim(stateFolder: string, digest: string): boolean {
+function hasContent(stateFolder: string, digest: string): boolean {
   const path = fileInUse(stateFolder);
   try {
     // Reading a pipe again would block.
@@ -22,9 +21,7 @@ function claim(stateFolder: string, digest: string): boolean {
     const read = readDocument(configBytes(path, path));
     if (!('value' in read)) return false;
     const document = asSavedVersion(read.value)?.config ?? read.value;
-    if (contentDigest(document) !== digest) return false;
-    markEdited({ type: 'file', path, text: JSON.stringify(document) }, stateFolder);
-    return true;
+    return contentDigest(document) === digest;
   } catch {
     return false;
   }

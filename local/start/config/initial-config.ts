@@ -1,18 +1,17 @@
 // The configuration that a self-hosted start applies: a file, that of `--origin`, or the demo. The Directory
-// decides whether it is new. A marker file in the state directory only lets an unchanged one skip the upload.
+// alone decides whether it is new, so every start asks it.
 
-import { appendFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import type { ConfigVersion } from '../../../core/api/config.ts';
 import { meaningDigest } from '../../../core/config/content-digest.ts';
+import type { FileComparison } from '../../../core/config/file-headers.ts';
 import { ROUNDEL } from '../../support/repository.ts';
 import { shellQuoted } from '../../support/shell-quoted.ts';
 import { StartError, sentenceOf } from '../../support/start-error.ts';
 import { type Control, clientOf } from '../../workerd/call-edge.ts';
-import type { StateFolder } from '../../workerd/state-folder.ts';
-import { hasDirectory, hasReplicas } from '../../workerd/stored-objects.ts';
-import { adoptConfig, documentDigest } from './adopt-config.ts';
+import { adoptConfig, compareConfig, documentDigest } from './adopt-config.ts';
 import { configWarnings, driftWarnings } from './config-warnings.ts';
 import { isDemoConfig } from './demo-config.ts';
 import { recordFileInUse } from './file-in-use.ts';
@@ -44,29 +43,15 @@ export async function rereadConfigFile(path: string): Promise<FileConfig> {
   return { type: 'file', path, text: await checkedTextLater(path) };
 }
 
-const markerFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
+const textIn = (file: string): string | null => (existsSync(file) ? readFileSync(file, 'utf8') : null);
 
-const markerIn = (stateFolder: string): string =>
-  existsSync(markerFileOf(stateFolder)) ? readFileSync(markerFileOf(stateFolder), 'utf8') : '';
+const originsFileOf = (stateFolder: string): string => join(stateFolder, 'config-given');
 
-const digestLine = ({ type, text }: InitialConfig): string => `${type} ${documentDigest(text)}\n`;
+const originsLine = ({ text }: InitialConfig): string => `origins ${documentDigest(text)}\n`;
 
-/** Ends the marker once the Directory may have been given other content of the file. */
-const EDITED = 'edited\n';
-
-/** Whether this is the last content that a start or a reload has uploaded. */
-export const isMarked = (config: InitialConfig, stateFolder: string): boolean =>
-  markerIn(stateFolder).startsWith(digestLine(config));
-
-/** Call before the file's content reaches the Directory by another way than a start or a reload. */
-export function markEdited(file: FileConfig, stateFolder: string): void {
-  if (!isMarked(file, stateFolder) && !markerIn(stateFolder).endsWith(EDITED))
-    appendFileSync(markerFileOf(stateFolder), EDITED);
-}
-
-/** The file that a start has applied. Null without one, or if it has ignored the one that it found. */
-export const appliedFile = (config: InitialConfig | null, stateFolder: string): FileConfig | null =>
-  config?.type === 'file' && (!config.isFound || isMarked(config, stateFolder)) ? config : null;
+/** Whether the last start made this of `--origin`. Releases make different configurations of the same flags. */
+export const isLastOfOrigins = (config: InitialConfig, stateFolder: string): boolean =>
+  textIn(originsFileOf(stateFolder)) === originsLine(config);
 
 const sourceFileOf = (stateFolder: string): string => join(stateFolder, 'config-source');
 
@@ -74,40 +59,35 @@ const sourceFileOf = (stateFolder: string): string => join(stateFolder, 'config-
 const sourceOf = (config: InitialConfig, stateFolder: string): string =>
   config.type === 'file' ? `file ${relative(stateFolder, config.path)}` : config.type;
 
-function lastSource(stateFolder: string): string | null {
-  return existsSync(sourceFileOf(stateFolder)) ? readFileSync(sourceFileOf(stateFolder), 'utf8') : null;
-}
+const lastSource = (stateFolder: string): string | null => textIn(sourceFileOf(stateFolder));
 
-/** Call after a start. If the write fails, a found file only needs `--config` once. */
-export async function rememberSource(config: InitialConfig, stateFolder: string): Promise<void> {
+/** The server's own file. Null without one, or for a found one that no start has applied. */
+export const appliedFile = (config: InitialConfig | null, stateFolder: string): FileConfig | null =>
+  config?.type === 'file' && (!config.isFound || lastSource(stateFolder) === sourceOf(config, stateFolder))
+    ? config
+    : null;
+
+async function rememberSource(config: InitialConfig, stateFolder: string): Promise<void> {
+  // Earlier releases skip the upload of a file that is named there, which would be wrong after a downgrade.
+  if (config.type !== 'origins') await rm(originsFileOf(stateFolder), { force: true });
+  else if (!isLastOfOrigins(config, stateFolder))
+    await writeFile(originsFileOf(stateFolder), originsLine(config));
   const source = sourceOf(config, stateFolder);
-  if (isMarked(config, stateFolder) && source !== lastSource(stateFolder))
-    await writeFile(sourceFileOf(stateFolder), source).catch(() => {});
+  if (source !== lastSource(stateFolder)) await writeFile(sourceFileOf(stateFolder), source);
 }
 
-/** Call before a start. Without files of the Directory or of a shard, the stored configuration is gone. */
-export function dropMarkerIfStateMayBeEmpty({ path, objectsFolder }: StateFolder): void {
-  if (!hasReplicas(objectsFolder) && !hasDirectory(objectsFolder))
-    rmSync(markerFileOf(path), { force: true });
-}
-
-type Upload = (control: Control) => Promise<void>;
+type Decision = FileComparison | 'ignored';
 
 interface StartSteps {
-  readonly before?: Upload;
-  /** Resolves with true if it has made a new version after all, which the running processes may not know yet. */
-  readonly after?: (control: Control) => Promise<boolean>;
+  /** Null without a configuration. */
+  readonly upload: ((control: Control) => Promise<Decision>) | null;
   /** The last step of every start. It prints the warnings, and never rejects. */
   readonly report: (control: Control, flags: string) => Promise<void>;
 }
 
-/**
- * Decides when a start uploads the configuration. A changed one must be in place before the port opens, which takes a
- * private workerd (`before`). An unchanged one needs none.
- */
-export function uploadsAtStart(
+export function configSteps(
   config: InitialConfig | null,
-  { path, objectsFolder }: Pick<StateFolder, 'path' | 'objectsFolder'>,
+  stateFolder: string,
   notify: (line: string) => void,
   isOnCopy = false,
 ): StartSteps {
@@ -117,80 +97,83 @@ export function uploadsAtStart(
     printed.add(line);
   };
   const report = async (control: Control, flags: string) => {
-    const file = appliedFile(config, path);
-    await recordFileInUse(path, file?.path ?? null);
+    const file = appliedFile(config, stateFolder);
+    await recordFileInUse(stateFolder, file?.path ?? null);
     const lines = await Promise.all([
       configWarnings(control),
       file ? driftWarnings(control, file, flags) : [],
     ]);
     for (const line of lines.flat()) notifyOnce(line);
   };
-  if (config === null) return { report };
-  const before = adoptionOf(config, path, notifyOnce, isOnCopy);
-  if (before) return { before, report };
-  if (hasReplicas(objectsFolder)) return { report };
-  // Without shards, a Directory whose files turn out to be damaged starts empty instead of refusing to start.
-  const after = async (control: Control) => {
-    if ((await currentConfig(control)).version > 1) return false;
-    await uploadOf(config, path, notifyOnce, isOnCopy)(control);
-    return (await currentConfig(control)).version > 1;
+  return {
+    upload: config && ((control) => uploadConfig(control, config, stateFolder, notifyOnce, isOnCopy)),
+    report,
   };
-  return { after, report };
 }
 
-/** Returns the step that uploads the configuration, or null if the Directory was last given this content. */
-export function adoptionOf(
+/** What `uploadConfig` would do. Neither the demo nor a found file replaces a configuration from elsewhere. */
+export async function decideOn(
+  control: Control,
   config: InitialConfig,
   stateFolder: string,
-  notify: (line: string) => void = () => {},
-  isOnCopy = false,
-): Upload | null {
-  const isGiven = isMarked(config, stateFolder) && !markerIn(stateFolder).endsWith(EDITED);
-  return isGiven ? null : uploadOf(config, stateFolder, notify, isOnCopy);
+): Promise<{ readonly decision: Decision; readonly current: ConfigVersion }> {
+  const current = await currentConfig(control);
+  const comparison = await compareConfig(control, config.text, nameOf(config));
+  const yields =
+    config.type === 'demo' ||
+    (config.type === 'file' && !appliedFile(config, stateFolder) && lastSource(stateFolder) !== 'origins');
+  const isIgnored = yields && comparison !== 'unchanged' && ownVersion(current, config) !== null;
+  return { decision: isIgnored ? 'ignored' : comparison, current };
 }
 
-/** `isOnCopy`: the edge runs on a temporary copy of the state, so the marker stays as it is. */
-function uploadOf(
+/** `isOnCopy`: the edge runs on a temporary copy of the state, so the state directory stays as it is. */
+export async function uploadConfig(
+  control: Control,
   config: InitialConfig,
   stateFolder: string,
   notify: (line: string) => void,
-  isOnCopy: boolean,
-): Upload {
-  const markerFile = markerFileOf(stateFolder);
-  return async (control) => {
-    const source = lastSource(stateFolder);
-    const isUsualFile =
-      config.type === 'file' &&
-      (!config.isFound || isMarked(config, stateFolder) || source === sourceOf(config, stateFolder));
-    const current = await currentConfig(control);
-    const own = ownVersion(current, config);
-    const other = isUsualFile ? null : own;
-    if (other !== null && config.type === 'demo') return;
-    if (other !== null && config.type === 'file' && source !== 'origins') {
+  isOnCopy = false,
+): Promise<Decision> {
+  const { decision, current } = await decideOn(control, config, stateFolder);
+  const own = ownVersion(current, config);
+  const what = nameOf(config);
+  const file = config.type === 'file' ? config.path : undefined;
+  if (decision === 'ignored') {
+    if (file) {
       notify(
-        `ignoring ${config.path}: the state directory has a configuration from elsewhere (version ${other}); ` +
+        `ignoring ${file}: the state directory has a configuration from elsewhere (version ${own}); ` +
           'to replace that, start once with --config roundel.json',
       );
-      return;
     }
-    // If the response is lost, the old marker would name a file that is not the last one given.
-    if (!isOnCopy) rmSync(markerFile, { force: true });
-    const what = config.type === 'file' ? config.path : NAMES[config.type];
-    const file = config.type === 'file' ? config.path : undefined;
-    const version = await adoptConfig(control, config.text, what, notify, file);
-    // That an edited file replaces its earlier content needs no mention.
-    if (own !== null && version !== own && (!isUsualFile || current.createdBy !== 'file')) {
-      notify(
-        `${what} replaces version ${own} in the state directory${isUsualFile ? ', which has changes made through the API' : ''}; ` +
-          `to return to it, run ${ROUNDEL} config rollback ${own} --state ${shellQuoted(stateFolder)}`,
-      );
-    }
-    // Without the marker, the next start only repeats this step.
-    if (!isOnCopy) await writeFile(markerFile, digestLine(config)).catch(() => {});
-  };
+    return decision;
+  }
+  const version = await adoptConfig(control, config.text, what, notify, file);
+  const isUsualFile = appliedFile(config, stateFolder) !== null;
+  if (own !== null && decision === 'unknown') {
+    notify(
+      `warning: keeping version ${own}: the previous release did not record whether ${what} has changed since`,
+    );
+  }
+  // That an edited file replaces its earlier content needs no mention.
+  if (
+    own !== null &&
+    decision === 'changed' &&
+    version !== own &&
+    (!isUsualFile || current.createdBy !== 'file')
+  ) {
+    notify(
+      `${what} replaces version ${own} in the state directory${isUsualFile ? ', which has changes made through the API' : ''}; ` +
+        `to return to it, run ${ROUNDEL} config rollback ${own} --state ${shellQuoted(stateFolder)}`,
+    );
+  }
+  // If this fails, a found file only needs `--config` once.
+  if (!isOnCopy) await rememberSource(config, stateFolder).catch(() => {});
+  return decision;
 }
 
 const NAMES = { demo: 'the demo configuration', origins: 'the configuration of --origin' };
+
+const nameOf = (config: InitialConfig): string => (config.type === 'file' ? config.path : NAMES[config.type]);
 
 const currentConfig = (control: Control) =>
   clientOf(control)

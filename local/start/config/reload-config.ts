@@ -6,7 +6,7 @@ import { shellQuoted } from '../../support/shell-quoted.ts';
 import { sentenceOf } from '../../support/start-error.ts';
 import type { Control } from '../../workerd/call-edge.ts';
 import { driftWarnings } from './config-warnings.ts';
-import { adoptionOf, rereadConfigFile } from './initial-config.ts';
+import { rereadConfigFile, uploadConfig } from './initial-config.ts';
 
 const RETRY_MS = 250;
 
@@ -31,10 +31,9 @@ export async function reloadConfig({
   let reason = 'the file is unreadable or invalid';
   try {
     const file = await rereadConfigFile(path);
-    const adopt = adoptionOf(file, statePath, notify);
     reason = 'the edge rejected it';
-    await adopt?.(withRetries(control, notify));
-    notify(`reloaded ${path}${adopt ? '' : ', which is unchanged'}`);
+    const decision = await uploadConfig(withRetries(control, notify), file, statePath, notify);
+    notify(`reloaded ${path}${decision === 'changed' ? '' : ', which is unchanged'}`);
     events.post('reload-succeeded', 'config');
     for (const line of await driftWarnings(control, file, ` --state ${shellQuoted(statePath)}`)) notify(line);
   } catch (error) {

@@ -2,18 +2,17 @@
 // serves undisturbed, so a release that cannot become ready is refused before it gets a port.
 import { lacksRoomToStart, tryWriting } from '../../support/measure-disk.ts';
 import { StartError, sentenceOf } from '../../support/start-error.ts';
+import type { Control } from '../../workerd/call-edge.ts';
 import { type ServeOptions, serveEdge } from '../../workerd/serve-edge.ts';
 import { copyState } from '../../workerd/state-copy.ts';
 import { UnusableConfig } from '../../workerd/unusable-config.ts';
 
-/**
- * Throws a StartError. `applyFile` is given if the file has changed. Resolves with true if the release becomes ready only
- * after that.
- */
+/** Throws a StartError. `needsFile`: the release becomes ready only after the changed file is applied. */
 export async function rehearse(
   { state, variables, bundle }: ServeOptions,
+  isChangedAt: (control: Control) => Promise<boolean>,
   applyFile: ServeOptions['prepare'],
-): Promise<boolean> {
+): Promise<{ readonly isChanged: boolean; readonly needsFile: boolean }> {
   const unwritable = (await lacksRoomToStart(state.path))
     ? new Error('no space left on device')
     : await tryWriting(state.path, 0);
@@ -30,17 +29,18 @@ export async function rehearse(
       network: () => ({ worker: 'globalOutbound = "nothing"' }),
       prepare,
     });
-    await trial.workerd.kill9();
+    return isChangedAt(trial.control).finally(trial.workerd.kill9);
   };
   try {
-    await start();
-    return false;
+    return { isChanged: await start(), needsFile: false };
   } catch (error) {
     if (!(error instanceof UnusableConfig)) throw error;
-    if (!applyFile)
-      throw new StartError(`${error.message}. Remove that from the running configuration first`);
-    await start(applyFile);
-    return true;
+    await start(async (control) => {
+      if (!(await isChangedAt(control)))
+        throw new StartError(`${error.message}. Remove that from the running configuration first`);
+      await applyFile?.(control);
+    });
+    return { isChanged: true, needsFile: true };
   } finally {
     copy.remove();
   }

@@ -18,12 +18,13 @@ it('reports once that it is waiting, and applies the file when the edge responds
     async control(_path, { body = '' } = {}) {
       if (body === '') return { status: 200, body: JSON.stringify({ config }) };
       if (sent.push(JSON.parse(body)) < 3) throw new Error('connect ECONNREFUSED');
-      return { status: 200, body: '{}' };
+      return { status: 200, body: '{"file":"changed"}' };
     },
     events: { post: (type) => void events.push(type) },
     notify: (line) => lines.push(line),
   });
-  expect(sent).toEqual([config, config, config]);
+  // Three tries to compare the file, and its upload.
+  expect(sent).toEqual([config, config, config, config]);
   expect(lines).toEqual([expect.stringMatching(/waiting.*ECONNREFUSED/), `reloaded ${path}`]);
   expect(events).toEqual(['reload-succeeded']);
 });

@@ -11,7 +11,7 @@ import { buildLocation, linkProject } from '../../../local/bundle/build-location
 import { readWranglerConfig } from '../../../local/bundle/wrangler-config.ts';
 import { documentDigest } from '../../../local/start/config/adopt-config.ts';
 import { demoConfig, isDemoConfig } from '../../../local/start/config/demo-config.ts';
-import { adoptionOf, readConfigFile } from '../../../local/start/config/initial-config.ts';
+import { readConfigFile, uploadConfig } from '../../../local/start/config/initial-config.ts';
 import { parseStartOptions } from '../../../local/start/start-options.ts';
 import { keepRunning } from '../../../local/supervision/keep-running.ts';
 import { commandOf, parentOf } from '../../../local/workerd/process-table.ts';
@@ -142,28 +142,15 @@ describe('the configuration that is applied at startup', () => {
 
   const CURRENT = JSON.stringify({ version: 1, config: { pools: {}, routes: [] } });
 
-  it('is handed over once', async () => {
-    writeFileSync(join(folder, 'good.json'), '{ "pools": {}, "routes": [] }');
-    const file = readConfigFile('good.json', folder);
-    const sent: unknown[] = [];
-    const control = async (path: string, call: unknown) => {
-      sent.push([path, call]);
-      return { status: 200, body: CURRENT };
-    };
-    await adoptionOf(file, folder)?.(control);
-    expect(sent.slice(1)).toMatchObject([['/v1/config', { method: 'PUT', body: file.text }]]);
-    expect(adoptionOf(file, folder)).toBeNull();
-    expect(adoptionOf({ ...file, text: '{}' }, folder)).not.toBeNull();
-  });
-
-  it('stays wanted when the edge refuses it', async () => {
+  it('is named when the edge refuses it', async () => {
     const file = { type: 'file', path: 'mine.json', text: '{"pools":{}}' } as const;
     const errors = [{ path: 'shards', message: 'is wrong' }];
     const problem = JSON.stringify({ type: 'urn:roundel:problem:invalid', detail: 'Invalid input', errors });
     const refuse = async (_: string, call?: { method?: string }) =>
       call?.method === 'PUT' ? { status: 422, body: problem } : { status: 200, body: CURRENT };
-    await expect(adoptionOf(file, folder)?.(refuse)).rejects.toThrow('mine.json: 422 shards: is wrong');
-    expect(adoptionOf(file, folder)).not.toBeNull();
+    await expect(uploadConfig(refuse, file, folder, () => {})).rejects.toThrow(
+      'mine.json: 422 shards: is wrong',
+    );
   });
 });
 

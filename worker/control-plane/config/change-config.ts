@@ -4,7 +4,12 @@
 import * as z from 'zod';
 import { type ConfigChanged, changedSchema, type DryRun, dryRunSchema } from '../../../core/api/config.ts';
 import type { ConfigEdit } from '../../../core/config/edit.ts';
-import { FILE_DIGEST_FIELD, FILE_FORCE_FIELD, FILE_NAME_FIELD } from '../../../core/config/file-headers.ts';
+import {
+  FILE_COMPARE_FIELD,
+  FILE_DIGEST_FIELD,
+  FILE_FORCE_FIELD,
+  FILE_NAME_FIELD,
+} from '../../../core/config/file-headers.ts';
 import { redactionErrors } from '../../../core/config/secrets.ts';
 import { CONFIG_MS_MAX } from '../../../core/directory/snapshot-age.ts';
 import { sentence } from '../../../core/text/sentences.ts';
@@ -70,6 +75,12 @@ export async function changeConfig(
   }
   const errors = redactionErrors(documentSentWith(edit));
   if (errors.length > 0) return respond({ type: 'invalid', errors }, dryRun);
+  if (fileDigest !== null && edit.type === 'replace' && call.request.headers.has(FILE_COMPARE_FIELD)) {
+    const file = await callDirectory(call, 'compare the configuration file', (directory) =>
+      directory.compareFile(edit.document, fileDigest),
+    );
+    return Response.json({ file });
+  }
   const result = await callDirectory(call, 'change the configuration', (directory) =>
     fileDigest !== null && edit.type === 'replace'
       ? directory.adoptFile(edit.document, fileDigest, { name: fileName, isForced })
