@@ -31,6 +31,8 @@ export interface FetchTiming {
   /** The age of the first fetch, and when that is overdue. */
   readonly ageMs: number;
   readonly overdueInMs: number;
+  /** When the page counts as slow. It is set once the origin has responded, which postpones the other deadlines. */
+  readonly slowInMs?: number;
   /** When to ask again. If it is not positive, the request may fetch. */
   readonly overtakeInMs: number;
 }
@@ -48,12 +50,15 @@ export function timingOf(fetches: readonly RunningFetch[], patience: Patience, n
     };
   // Other isolates cannot read a body before it ends, which a stream never does.
   const responding = fetches.find(({ respondedAt }) => respondedAt !== null);
-  const overdueInMs = responding
-    ? PATIENCE_MAX * patienceMs - since(responding.respondedAt)
-    : overdueAfterMs(patience) - ageMs;
+  if (responding) {
+    const leftMs = PATIENCE_MAX * patienceMs - since(responding.respondedAt);
+    const slowInMs = overdueAfterMs(patience) > patienceMs ? 0 : patienceMs - ageMs;
+    return { ageMs, overdueInMs: leftMs, overtakeInMs: leftMs, slowInMs };
+  }
+  const overdueInMs = overdueAfterMs(patience) - ageMs;
   // That a more personal page is slow says nothing about this client's.
   const alike = fetches.findLast((fetch) => fetch.kind <= kind);
-  if (responding || alike === undefined) return { ageMs, overdueInMs, overtakeInMs: overdueInMs };
+  if (alike === undefined) return { ageMs, overdueInMs, overtakeInMs: overdueInMs };
   const stuckInMs = stuckAfterMs(patience) - since(alike.beganAt);
   // The pauses grow, so that a long queue at the origin costs the shard few calls.
   return { ageMs, overdueInMs, overtakeInMs: stuckInMs > 0 ? stuckInMs : since(alike.beganAt) / 2 };

@@ -211,7 +211,8 @@ function onMiss(
   const { token, timing = timingOf([], urls, nowMs) } = lease;
   const { ageMs, overdueInMs, overtakeInMs } = timing;
   // Nobody waits for a page that is known to be slow if its response has only just expired.
-  const staleInMs = ageMs + overdueInMs > urls.patienceMs && staleForMs < GRACE_MS ? 0 : overdueInMs;
+  const slowInMs = timing.slowInMs ?? (ageMs + overdueInMs > urls.patienceMs ? 0 : overdueInMs);
+  const staleInMs = staleForMs < GRACE_MS ? slowInMs : overdueInMs;
   const staleAt = waiter.mayGetStale ? nowMs + staleInMs : Infinity;
   const [overdueAt, overtakeAt] = [nowMs + overdueInMs, nowMs + overtakeInMs];
   flight.holder = { token: lease.overtakes ?? token, overdueAt, overtakeAt, staleAt, isStuck: lease.isStuck };

@@ -120,6 +120,12 @@ const CROWDS: Scenario[] = [
     limits: { fetches: 1, waitMs: 0 },
   },
   {
+    name: 'a crowd on a fast page that has just expired gets the new one, also while that is being stored',
+    origin: ({ atMs }) => page(100, { 'cache-control': 'max-age=55' }, atMs < 0 ? 'old' : 'new'),
+    visits: [aMinuteAgo(anonymous), ...crowd(20, anonymous, 0, 10)],
+    limits: { fetches: 1, waitMs: 100 },
+  },
+  {
     name: 'a crowd on a page that was private and has been stored since',
     origin: (request) => (request.atMs < -50_000 ? personal(request) : page(RENDER_MS, BRIEF)),
     visits: [aMinuteAgo(anonymous), one(anonymous, -40_000), ...crowd(6, anonymous)],

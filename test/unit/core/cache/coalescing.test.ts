@@ -17,7 +17,7 @@ import {
   type WaitingRequest,
 } from '../../../../core/cache/coalescing/wait.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
-import { PATIENCE_MS } from '../../../../core/leases/overtaking.ts';
+import { PATIENCE_MS, timingOf } from '../../../../core/leases/overtaking.ts';
 import type { Lease } from '../../../../core/replication/state/client-requests.ts';
 
 const REQUEST = { form: 'full', kind: 0, fields: [], keyParts: [], fallback: null, isAlias: false } as const;
@@ -407,6 +407,22 @@ describe('a stale response', () => {
     const slow = { ...taken(), timing: { ...timing, ageMs: 1 } };
     expect(miss(arrive(new UrlStates()), slow, 'permitted')).toEqual(STALE);
   });
+
+  it.each([
+    [{ expectedMs: 100, nowMs: PATIENCE_MS - 1, staleForMs: 0 }, 'watch'],
+    [{ expectedMs: 100, nowMs: PATIENCE_MS, staleForMs: 0 }, 'serve-stale'],
+    [{ expectedMs: 3_000, nowMs: 200, staleForMs: 9_999 }, 'serve-stale'],
+    [{ expectedMs: 3_000, nowMs: 15_099, staleForMs: 10_000 }, 'watch'],
+    [{ expectedMs: 3_000, nowMs: 15_100, staleForMs: 10_000 }, 'serve-stale'],
+  ])(
+    'is served only if its successor is slow to be stored: %o',
+    ({ expectedMs, nowMs, staleForMs }, type) => {
+      const fetches = [{ beganAt: 0, kind: 0, respondedAt: 100 }];
+      const lease = { ...taken(), timing: timingOf(fetches, { patienceMs: PATIENCE_MS, expectedMs }, nowMs) };
+      const event = { type: 'miss', lease, position: null, stale: 'permitted', staleForMs } as const;
+      expect(step(arrive(new UrlStates()), event, nowMs).type).toBe(type);
+    },
+  );
 
   it('is served to a request that overtakes, but not to the first to fetch', () => {
     expect(miss(crowd().leader, OVERTAKING, 'permitted')).toEqual({ ...STALE, refreshes: true });
