@@ -9,6 +9,7 @@ import { explicitLifetimeMs } from './freshness.ts';
 import { isNotCachedReason, type NotCachedReason } from './not-cached-reasons.ts';
 import type { CachePolicy } from './policy.ts';
 import type { Credentials } from './request-credentials.ts';
+import { staleWhileRevalidateMs } from './stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
 import type { StoredResponse } from './stored-response.ts';
 
@@ -69,8 +70,7 @@ function reasonOf(seen: MissSeen, policy: CachePolicy): NotCachedReason | null {
 /** Within a stale-while-revalidate window, a stale response is a hit too. */
 function isNeverHit(stored: StoredResponse, policy: CachePolicy): boolean {
   if (stored.alwaysValidate) return true;
-  const refreshSeconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
-  return stored.freshUntilAt + (stored.neverStale ? 0 : 1_000 * refreshSeconds) <= stored.receivedAt;
+  return stored.freshUntilAt + staleWhileRevalidateMs(stored, policy) <= stored.receivedAt;
 }
 
 /** Each of these reasons has another remedy. A response with a validator is stored all the same. */

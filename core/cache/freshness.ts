@@ -7,6 +7,7 @@ import { type Fields, fieldLines } from '../http/fields.ts';
 import { parseHttpDate } from '../http/http-date.ts';
 import { isHtml } from '../http/is-html.ts';
 import type { CachePolicy } from './policy.ts';
+import { TTL_MS_MIN } from './stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
 import { lastModifiedAt } from './validators.ts';
 
@@ -63,10 +64,10 @@ function heuristicLifetimeMs({ status, fields, control, dateAt, receivedAt }: Li
   if (!HEURISTICALLY_CACHEABLE.has(status) && !hasDirective(control.control, 'public')) return null;
   const modifiedAt = lastModifiedAt(fields, receivedAt);
   if (modifiedAt === null || modifiedAt > dateAt) return null;
-  return Math.min(
-    isHtml(fields) ? HEURISTIC_HTML_MS_MAX : HEURISTIC_MS_MAX,
-    Math.floor((dateAt - modifiedAt) * HEURISTIC_RATIO),
-  );
+  const guessedMs = Math.floor((dateAt - modifiedAt) * HEURISTIC_RATIO);
+  // Dynamic pages state the time at which they were rendered.
+  if (guessedMs < TTL_MS_MIN) return 0;
+  return Math.min(isHtml(fields) ? HEURISTIC_HTML_MS_MAX : HEURISTIC_MS_MAX, guessedMs);
 }
 
 /** In ms, at least 0; null if the response states no lifetime. */

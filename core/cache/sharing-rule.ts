@@ -10,8 +10,9 @@ import { responseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 import { isHtml } from '../http/is-html.ts';
 import type { ReusePolicy } from './policy.ts';
+import { hasTtl, staleUseMs } from './stale-windows.ts';
 import type { StoredResponse } from './stored-response.ts';
-import { entityTagOf } from './validators.ts';
+import { entityTagOf, hasValidator } from './validators.ts';
 
 /** `max-age` is not enough, since applications mean it for the user's browser. */
 export function isForEveryone(fields: Fields, targetedFields: readonly string[]): boolean {
@@ -26,8 +27,14 @@ const allowsSharing = (control: CacheControl): boolean =>
 const targetedFieldsOf = ({ targetedFields, legacy }: ReusePolicy) =>
   targetedFields ?? legacy?.targetedFields ?? [];
 
-/** True for a response that 0.5.0, or the route before it had `sessionCookies`, has stored against that rule. */
-export function isWronglyShared({ mayBePersonal, fields }: StoredResponse, policy: ReusePolicy): boolean {
+/**
+ * True for a response that an earlier release, or the route under other settings, has stored although it may not be
+ * shared. It counts as absent, so that it is neither served nor the cause of a request that checks for its withdrawal.
+ */
+export function isWronglyShared(stored: StoredResponse, policy: ReusePolicy): boolean {
+  const { mayBePersonal, fields, freshUntilAt, receivedAt } = stored;
+  const needsValidator = !hasTtl(stored) && freshUntilAt + staleUseMs(stored, policy) <= receivedAt;
+  if (needsValidator && !hasValidator(fields, receivedAt)) return true;
   return (
     mayBePersonal === true &&
     policy.sessionCookies !== undefined &&

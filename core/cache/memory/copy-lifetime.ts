@@ -1,5 +1,6 @@
 // How long a copy of a response is kept, in an isolate's memory and in its data center's cache.
 import type { ReusePolicy } from '../policy.ts';
+import { staleWhileRevalidateMs } from '../stale-windows.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { STALE_KEEP_MS_MAX } from '../storing/storable.ts';
 
@@ -13,8 +14,7 @@ export function staleWindowMs(
   stored: StoredResponse,
   policy: Pick<ReusePolicy, 'staleWhileRevalidateSeconds'>,
 ): number {
-  const seconds = stored.staleWhileRevalidateSeconds ?? policy.staleWhileRevalidateSeconds;
-  return stored.neverStale ? 0 : Math.min(1_000 * seconds, STALE_KEEP_MS_MAX);
+  return Math.min(staleWhileRevalidateMs(stored, policy), STALE_KEEP_MS_MAX);
 }
 
 /** The `max-age` of a data center's copy that has `leftMs` to live. `isRestricted`: by a route, or by a signed URL. */

@@ -4,7 +4,8 @@
 
 import { directiveSeconds, namesDirective } from '../../http/caching/cache-control.ts';
 import type { CacheableRequest } from '../bypass.ts';
-import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
+import type { CachePolicy } from '../policy.ts';
+import { staleIfErrorMs } from '../stale-windows.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
 import { requestControlOf, requiresValidation } from './reuse.ts';
@@ -35,7 +36,7 @@ export function decideOnOriginFailure(
   nowMs: number,
   policy: Pick<CachePolicy, 'staleIfErrorSeconds' | 'requestDirectives' | 'maxTtlSeconds'>,
 ): OriginFailureAction {
-  const { staleIfErrorSeconds, requestDirectives } = policy;
+  const { requestDirectives } = policy;
   if (failure.type === 'status' && !FAILING_STATUSES.has(failure.status)) return 'forward';
 
   // RFC 9111 §5.2.2.2: "if a cache is disconnected, the cache MUST generate an error response rather than reuse the
@@ -54,11 +55,11 @@ export function decideOnOriginFailure(
 
   // RFC 5861 §4: "when an error is encountered, a cached stale response MAY be used to satisfy the request", within
   // the limit that the response states; the request may state one too.
-  const boundSeconds = Math.min(
-    stored.staleIfErrorSeconds ?? staleIfErrorSeconds ?? STALE_IF_ERROR_SECONDS,
+  const boundMs = Math.min(
+    staleIfErrorMs(stored, policy),
     namesDirective(requestControl, 'stale-if-error')
-      ? (directiveSeconds(requestControl, 'stale-if-error') ?? 0)
+      ? 1_000 * (directiveSeconds(requestControl, 'stale-if-error') ?? 0)
       : Number.POSITIVE_INFINITY,
   );
-  return nowMs < withinMaxTtl(stored, policy).freshUntilAt + boundSeconds * 1000 ? 'serve-stale' : 'forward';
+  return nowMs < withinMaxTtl(stored, policy).freshUntilAt + boundMs ? 'serve-stale' : 'forward';
 }

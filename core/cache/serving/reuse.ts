@@ -18,6 +18,7 @@ import { adjoinsStoredRange, fieldsForRemainder } from '../partial-responses.ts'
 import type { ReusePolicy } from '../policy.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { isStaticAsset, isWronglyShared } from '../sharing-rule.ts';
+import { hasTtl, staleWhileRevalidateMs } from '../stale-windows.ts';
 import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-response.ts';
 import { tagsToOffer } from '../storing/offer-variants.ts';
 import { hasSeveralRanges } from '../storing/slices.ts';
@@ -134,7 +135,7 @@ function decideFreshness(
   request: KeyedRequest,
   requestControl: CacheControl,
   nowMs: number,
-  { requestDirectives, staleWhileRevalidateSeconds }: ReusePolicy,
+  policy: ReusePolicy,
 ): Reuse {
   const ageSeconds = ageSecondsOf(selected, nowMs);
   const ttlSeconds = Math.floor((selected.freshUntilAt - nowMs) / 1000);
@@ -151,7 +152,7 @@ function decideFreshness(
 
   // RFC 9111 §5.2.1.4: "the client prefers stored response not be used … without successful validation"; §5.4: Pragma
   // means the same if there is no Cache-Control.
-  if (!isValidated && requestDirectives && requiresValidation(request, requestControl))
+  if (!isValidated && policy.requestDirectives && requiresValidation(request, requestControl))
     return validate('request', 'request-no-cache');
 
   // RFC 9111 §5.2.1.1: "the client prefers a response whose age is less than or equal to the specified number"
@@ -171,10 +172,9 @@ function decideFreshness(
   // RFC 5861 §3: "caches MAY serve the response … after it becomes stale, up to the indicated number of seconds"; RFC
   // 9111 §4.2.4: unless the response forbids it.
   const staleMs = nowMs - selected.freshUntilAt;
-  const windowMs = (selected.staleWhileRevalidateSeconds ?? staleWhileRevalidateSeconds) * 1000;
   // A partial response is not revalidated in the background: that would fetch the full response, which nobody has
   // requested.
-  if (staleMs < windowMs && !selected.neverStale && selected.part === null) {
+  if (staleMs < staleWhileRevalidateMs(selected, policy) && selected.part === null) {
     return { decision: { type: 'hit', ageSeconds, ttlSeconds, refresh: true }, index };
   }
   return validate('stale', 'stale');
@@ -193,10 +193,11 @@ export function requiresValidation(request: CacheableRequest, requestControl: Ca
 
 /**
  * RFC 9111 §5.2.1.2: "the client will accept a response that has exceeded its freshness lifetime", by the stated
- * number of seconds or by any. §4.2.4: never if must-revalidate or a similar directive forbids it.
+ * number of seconds or by any. §4.2.4: never if must-revalidate or a similar directive forbids it. Nor without a
+ * TTL, or any client could ask for the response that was made for the one before.
  */
 function clientAcceptsStale(selected: StoredResponse, requestControl: CacheControl, nowMs: number): boolean {
-  if (selected.neverStale || !hasDirective(requestControl, 'max-stale')) return false;
+  if (selected.neverStale || !hasTtl(selected) || !hasDirective(requestControl, 'max-stale')) return false;
   const anyStaleness = requestControl.directives.get('max-stale')?.every((argument) => argument === null);
   const seconds = directiveSeconds(requestControl, 'max-stale') ?? 0;
   return anyStaleness || nowMs - selected.freshUntilAt <= seconds * 1000;

@@ -22,9 +22,10 @@ import { isFromPlatformCache } from '../../origins/platform-cache.ts';
 import { type BypassReason, bypassReason, type CacheableRequest, isRangeRequest } from '../bypass.ts';
 import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
 import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../partial-responses.ts';
-import { type CachePolicy, STALE_IF_ERROR_SECONDS } from '../policy.ts';
+import type { CachePolicy } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
 import { isForEveryone } from '../sharing-rule.ts';
+import { staleUseMs } from '../stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
 import { isRedirect, type SlicedBody, type StoredResponse } from '../stored-response.ts';
 import { boundedFreshUntil } from '../ttl-bounds.ts';
@@ -212,16 +213,20 @@ export function evaluateResponse(
     { ...context, status, fields, cacheControl, lifetime, bornAt },
     policy,
   );
-  const neverStale = forbidsStale(cacheControl, policy);
-  // The route's window is meant for content: it would serve an error long after its cause is gone.
-  const refreshSeconds =
-    directiveSeconds(cacheControl, 'stale-while-revalidate') ?? (status >= 400 ? 0 : null);
+  const timing = {
+    bornAt,
+    freshUntilAt,
+    neverStale: forbidsStale(cacheControl, policy),
+    // The route's window is meant for content: it would serve an error long after its cause is gone.
+    staleWhileRevalidateSeconds:
+      directiveSeconds(cacheControl, 'stale-while-revalidate') ?? (status >= 400 ? 0 : null),
+    staleIfErrorSeconds: directiveSeconds(cacheControl, 'stale-if-error'),
+  };
   const unshared = unsharedIdentity(identity, policy);
   // If a response is never fresh, the origin relies on seeing every request: frameworks send "public, max-age=0" with personal pages.
   const personal = freshUntilAt <= context.receivedAt ? unshared : null;
   const alwaysValidate = noCacheOn === 'all' || personal !== null;
-  const staleMs =
-    alwaysValidate || neverStale ? 0 : staleWindowMs(cacheControl, lifetime, refreshSeconds, policy);
+  const staleMs = alwaysValidate ? 0 : staleUseMs(timing, policy);
   const refusal =
     checkCacheable(status, cacheControl, lifetime) ??
     (setsCookie ? forbiddenByCookie(lifetime, context, policy) : null) ??
@@ -241,15 +246,11 @@ export function evaluateResponse(
     requestedAt: context.requestedAt,
     receivedAt: context.receivedAt,
     dateAt,
-    bornAt,
-    freshUntilAt,
+    ...timing,
     alwaysValidate,
     mayBePersonal: unshared !== null,
     ...(identity.credentialsHash !== undefined && { credentialsHash: identity.credentialsHash }),
-    neverStale,
     servesAuthorized,
-    staleWhileRevalidateSeconds: refreshSeconds,
-    staleIfErrorSeconds: directiveSeconds(cacheControl, 'stale-if-error'),
   };
   return { type: 'storable', stored, variant: variantOf(context), keepMs: keepMsOf(stored, policy) };
 }
@@ -348,24 +349,6 @@ function forbidsStale(cacheControl: CacheControl, policy: CachePolicy): boolean 
   return policy.staleWhileRevalidateSeconds === 0 && (policy.staleIfErrorSeconds ?? 0) === 0;
 }
 
-/**
- * How long the response may be used after its lifetime. A response that is stale by its own statement is not kept for
- * the default time; one that only arrived late is.
- */
-function staleWindowMs(
-  cacheControl: CacheControl,
-  { ms }: Lifetime,
-  refreshSeconds: number | null,
-  { staleWhileRevalidateSeconds, staleIfErrorSeconds }: CachePolicy,
-): number {
-  const unnamed = ms > 0 ? (staleIfErrorSeconds ?? STALE_IF_ERROR_SECONDS) : 0;
-  const seconds = Math.max(
-    refreshSeconds ?? staleWhileRevalidateSeconds,
-    directiveSeconds(cacheControl, 'stale-if-error') ?? unnamed,
-  );
-  return seconds * 1000;
-}
-
 /** A response that can be neither used nor validated is not worth storing. */
 function checkUsable(
   kept: Fields,
@@ -406,16 +389,9 @@ export function variantOf({
   return part === null ? text : `part ${text}`;
 }
 
-function keepMsOf(
-  stored: StoredResponse,
-  { staleWhileRevalidateSeconds, staleIfErrorSeconds }: CachePolicy,
-): number {
+function keepMsOf(stored: StoredResponse, policy: CachePolicy): number {
   const freshMs = Math.max(0, stored.freshUntilAt - stored.receivedAt);
-  const staleMs = Math.max(
-    STALE_KEEP_MS,
-    (stored.staleWhileRevalidateSeconds ?? staleWhileRevalidateSeconds) * 1000,
-    (stored.staleIfErrorSeconds ?? staleIfErrorSeconds ?? STALE_IF_ERROR_SECONDS) * 1000,
-  );
+  const staleMs = Math.max(STALE_KEEP_MS, staleUseMs(stored, policy));
   const usableStale = hasValidator(stored.fields, stored.receivedAt) || !stored.neverStale;
   return Math.ceil(freshMs + (usableStale ? Math.min(staleMs, STALE_KEEP_MS_MAX) : 0));
 }

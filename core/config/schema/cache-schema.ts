@@ -109,7 +109,7 @@ export const cacheSchema = z.strictObject({
     .default(0)
     .describe(
       'Seconds after expiry during which a stale response is served while it is revalidated in the ' +
-        'background. Applies if the response has no `stale-while-revalidate` and is not an error.',
+        'background. Applies if the response has a TTL, has no `stale-while-revalidate` and is not an error.',
     ),
   graceSeconds: integer(0, 86_400)
     .optional()
@@ -121,7 +121,7 @@ export const cacheSchema = z.strictObject({
     .optional()
     .describe(
       'Seconds after expiry during which a stale response is served if the origin fails. Applies if the ' +
-        'response has no `stale-if-error`. Default: a day, or 0 for responses with `s-maxage`.',
+        'response has a TTL and no `stale-if-error`. Default: a day, or 0 for responses with `s-maxage`.',
     ),
   setCookie: z
     .enum(['keep', 'strip', 'bypass'])

@@ -682,10 +682,57 @@ const KEYS: readonly ConformanceCase[] = [
   ),
 ];
 
+const WITHOUT_TTL: Readonly<Record<string, readonly FieldSpec[]>> = {
+  silent: [],
+  etag: [TAG],
+  'max-age': [['cache-control', 'max-age=0']],
+  public: [['cache-control', 'public, max-age=0'], TAG],
+  expires: [
+    ['expires', '0'],
+    ['pragma', 'no-cache'],
+  ],
+  'just-modified': [['last-modified', -1]],
+};
+const OWN_RESPONSE: Step = { origin: { body: 'own' }, expect: { from: 'origin', body: 'own' } };
+const STALE_USES: Readonly<Record<string, Step>> = {
+  next: OWN_RESPONSE,
+  'max-stale': { ...OWN_RESPONSE, request: [['cache-control', 'max-stale']] },
+  error: { origin: { status: 503 }, expect: { status: 503 } },
+};
+const HOUR_WINDOWS = { staleWhileRevalidateSeconds: 3_600, staleIfErrorSeconds: 3_600 };
+
+const TTL_NEEDED = Object.entries(STALE_USES).flatMap(([use, step]): ConformanceCase[] => {
+  const common = { section: 'RFC 9111 §4.2.4', kind: 'chosen' } as const;
+  return [
+    ...Object.entries(WITHOUT_TTL).map(([name, fields]) => ({
+      ...common,
+      id: `no-ttl-${name}-${use}`,
+      title: `a response without a TTL (${name}) is not served stale (${use})`,
+      policy: HOUR_WINDOWS,
+      steps: [after(5, stored(...fields)), step],
+    })),
+    ...(
+      [
+        ['origin', {}, 'max-age=1'],
+        ['default', { defaultTtlSeconds: 1 }, 'public'],
+        ['minimum', { minTtlSeconds: 1 }, 'max-age=0'],
+        ['directive', {}, 'max-age=0, stale-while-revalidate=60'],
+      ] as const
+    ).map(([name, policy, control]) => ({
+      ...common,
+      id: `ttl-${name}-${use}`,
+      title: `a response is served stale (${use}) if that is allowed (${name})`,
+      policy: { ...HOUR_WINDOWS, ...policy },
+      steps: [after(5, stored(['cache-control', control])), { ...step, ...REUSED }],
+    })),
+  ];
+});
+
 export const ROUTE_OPTIONS: readonly ConformanceCase[] = [
   ...HEURISTICS,
   ...TARGETED,
   ...WINDOWS,
+  ...TTL_NEEDED,
   ...ROUTE,
   ...KEYS,
 ];
