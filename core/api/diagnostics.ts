@@ -9,6 +9,12 @@ const notCachedSchema = z
       .string()
       .nullable()
       .describe('The header that caused it most recently, without cookie values and credentials.'),
+    cookies: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'Up to 20 names, if cookies alone are the cause. Common session and CSRF cookies are left out.',
+      ),
     cause: z.string(),
     remedy: z.string(),
     requests: z.int(),

@@ -8,6 +8,8 @@ const SEND_TTL = `${IF_PUBLIC} send \`Cache-Control: max-age=N\` from the origin
 /** Directives such as `private`, `no-store` and `max-age=0` often come together, and each alone prevents caching. */
 const MAKE_PUBLIC = `${IF_PUBLIC} replace the header's whole value with \`public, max-age=N\`.`;
 
+const SEND_PUBLIC = `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`;
+
 const ADVICE = {
   'route-off': ['The route has no cache.', 'Set `cache.enabled` on the route.'],
   'no-freshness': ['The response has no TTL.', `${SEND_TTL}, or set \`cache.defaultTtlSeconds\`.`],
@@ -31,7 +33,7 @@ const ADVICE = {
   ],
   cookie: [
     'The request had cookies, and the origin did not state that the response is for everyone.',
-    `List the cookies that the origin needs in \`request.keepCookies\`, or those that it ignores in \`request.removeCookies\`. ${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
+    `List the cookies that the origin needs in \`request.keepCookies\`, or those that it ignores in \`request.removeCookies\`. ${SEND_PUBLIC}`,
   ],
   session: [
     'The request had a cookie in `cache.sessionCookies`.',
@@ -45,10 +47,7 @@ const ADVICE = {
     'The request had an API key, a token or a URL signature.',
     `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`, or set \`cache.shareWithCredentials\`.`,
   ],
-  authorization: [
-    'The request had an Authorization header, or an identity from `forwardAuth`.',
-    `${IF_PUBLIC} send \`Cache-Control: public, max-age=N\`.`,
-  ],
+  authorization: ['The request had an Authorization header, or an identity from `forwardAuth`.', SEND_PUBLIC],
   vary: [
     'The response varies by request headers, and no stored variant matched.',
     'Remove headers with many values, such as `Cookie` and `User-Agent`, from `Vary`, or list them in `cache.ignoreVary`, unless the response depends on them.',
@@ -155,8 +154,21 @@ export const NOT_CACHED_REASONS = Object.keys(ADVICE) as readonly NotCachedReaso
 
 export const isNotCachedReason = (text: string): text is NotCachedReason => Object.hasOwn(ADVICE, text);
 
-/** Another release may have counted a reason that this one does not know. */
-export function adviceFor(reason: string): { readonly cause: string; readonly remedy: string } {
+export const COOKIE_NAMES_MAX = 20;
+
+/** The later names stay if there are too many. */
+export function mergeCookieNames(earlier: readonly string[], later: readonly string[]): string[] {
+  return [...new Set([...later, ...earlier])].slice(0, COOKIE_NAMES_MAX);
+}
+
+/** Another release may have counted a reason that this one does not know. `cookies` are those that alone are to blame. */
+export function adviceFor(
+  reason: string,
+  cookies: readonly string[] = [],
+): { readonly cause: string; readonly remedy: string } {
   const [cause, remedy] = isNotCachedReason(reason) ? ADVICE[reason] : [reason, ''];
-  return { cause, remedy };
+  if (cookies.length === 0) return { cause, remedy };
+  const names = JSON.stringify([...cookies].sort()).replaceAll(',', ', ');
+  const removal = `Add those of these cookies that only scripts read to \`request.removeCookies\`: \`${names}\`.`;
+  return { cause, remedy: `${removal} ${reason === 'cookie' ? SEND_PUBLIC : remedy}` };
 }

@@ -24,6 +24,13 @@ export function withoutUnkeyedCookies(fields: Fields, keyParts: SelectingFields)
   return keyed.length === 0 ? others : [...others, ['cookie', keyed.join(';').trim()]];
 }
 
+export function unkeyedCookieNames(fields: Fields, keyParts: SelectingFields): string[] {
+  const isKeyed = isKeyedBy(keyParts);
+  return cookiesOf(fields)
+    .filter((cookie) => !isKeyed(cookie))
+    .map(nameOf);
+}
+
 export function cookiesOf(fields: Fields): string[] {
   return fieldLines(fields, 'cookie')
     .flatMap((line) => line.split(';'))

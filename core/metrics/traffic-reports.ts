@@ -2,8 +2,8 @@
 
 import type { NotCachedCounts, NotCachedReport, Traffic, UrlTraffic } from '../api/diagnostics.ts';
 import type { Explained } from '../api/explain.ts';
-import type { MissDiagnosis } from '../cache/diagnose-miss.ts';
 import { adviceFor } from '../cache/not-cached-reasons.ts';
+import type { MissDiagnosis } from '../cache/storing/diagnose-miss.ts';
 import { quantileMs } from './duration-histogram.ts';
 import {
   meanMsOf,
@@ -65,7 +65,7 @@ export function trafficReport({ since, summary }: RecentTraffic, limit: number):
 
 function withAdvice(reasons: readonly ReasonCount[]): NotCachedCounts {
   return reasons
-    .map((count) => ({ ...count, ...adviceFor(count.reason) }))
+    .map((count) => ({ ...count, ...adviceFor(count.reason, count.cookies) }))
     .sort((a, b) => b.requests - a.requests);
 }
 

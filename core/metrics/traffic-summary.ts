@@ -2,6 +2,7 @@
 // fills a summary for each telemetry batch, and the Telemetry object merges them. When there are too many URLs, only those
 // that lead a ranking are kept, so the counts of the others begin again.
 import type { RequestLine } from '../api/diagnostics.ts';
+import { mergeCookieNames } from '../cache/not-cached-reasons.ts';
 import { endpointOf } from '../http/url/endpoint.ts';
 import { OTHER } from './configured-names.ts';
 import { addDuration, addHistogram, type DurationHistogram } from './duration-histogram.ts';
@@ -14,6 +15,7 @@ export interface ReasonCount {
   lastAt: number;
   /** That of the latest request. */
   header: string | null;
+  cookies?: readonly string[];
 }
 
 interface Counts {
@@ -309,4 +311,5 @@ function addReason(counts: Counts, added: ReasonCount, max: number): void {
   known.requests += added.requests;
   known.lastAt = added.lastAt;
   known.header = added.header;
+  if (added.cookies) known.cookies = mergeCookieNames(known.cookies ?? [], added.cookies);
 }

@@ -1,6 +1,7 @@
 // Formats the reasons why responses are not cached, for `roundel cache` and `roundel explain`.
 import type { NotCached, NotCachedReport } from '../../core/api/diagnostics.ts';
 import type { Explained } from '../../core/api/explain.ts';
+import { adviceFor, mergeCookieNames } from '../../core/cache/not-cached-reasons.ts';
 import { counted, plain } from '../../core/text/plain-text.ts';
 import { clockTime, table } from './tables.ts';
 
@@ -21,8 +22,12 @@ export function notCachedParts({ routes, urls }: NotCachedReport, nowMs: number)
       ),
     );
   const totals = new Map<string, NotCached>();
-  for (const one of routes.flatMap(({ reasons }) => reasons))
-    totals.set(one.reason, { ...one, requests: one.requests + (totals.get(one.reason)?.requests ?? 0) });
+  for (const one of routes.flatMap(({ reasons }) => reasons)) {
+    const { requests = 0, cookies: earlier = [] } = totals.get(one.reason) ?? {};
+    const cookies = mergeCookieNames(earlier, one.cookies ?? []);
+    const ofCookies = cookies.length > 0 && { cookies, ...adviceFor(one.reason, cookies) };
+    totals.set(one.reason, { ...one, ...ofCookies, requests: requests + one.requests });
+  }
   const advice = [...totals.values()]
     .sort((a, b) => b.requests - a.requests)
     .map(

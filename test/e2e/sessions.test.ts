@@ -105,6 +105,19 @@ it('a sign-in with a cookie that the configuration does not know is reported', a
   expect(named).toEqual(['set-cookie: sessionid=…', 'set-cookie: sso=…', 'set-cookie: who=…, where=…']);
 });
 
+it.each(['', '&vary=Cookie'])('the cookies that keep a page%s out of the cache are named', async (more) => {
+  const page = `/tracked${more.length}`;
+  const path = `${page}?cache-control=max-age=600${more}`;
+  if (more) await untilHit('new.test', path);
+  for (const cookie of ['_chat=secret; csrftoken=secret', '_ads=secret']) await get('new.test', path, cookie);
+  const { cookies, remedy } = await waitUntil(async () => {
+    const urls = (await product.api.cacheUse(100)).notCached?.urls ?? [];
+    return urls.find(({ url }) => url.includes(page))?.reasons.find(({ requests }) => requests === 2);
+  });
+  expect(cookies?.toSorted()).toEqual(['_ads', '_chat']);
+  expect(remedy).toMatch(/request\.removeCookies.*\["_ads", "_chat"\]/);
+});
+
 it('verify names a backend that stops compressing because of Via', async () => {
   const { detailOf } = await verifyAt(product.url, product.adminToken);
   expect(

@@ -1,7 +1,7 @@
 // Collects, for the next telemetry batch, which requests failed, how long each URL took, why responses were not cached,
 // and the requests that live tails want.
 import type { RequestLine } from '../../core/api/diagnostics.ts';
-import type { MissDiagnosis } from '../../core/cache/diagnose-miss.ts';
+import type { MissDiagnosis } from '../../core/cache/storing/diagnose-miss.ts';
 import { OTHER } from '../../core/metrics/configured-names.ts';
 import { TrafficSummary, type UrlWait } from '../../core/metrics/traffic-summary.ts';
 import type { TelemetryBatch } from '../../durable-objects/interfaces/telemetry.ts';
@@ -53,10 +53,10 @@ export class DiagnosticsRecorder {
 
   notCached(
     { at, route, url, cache }: Pick<RequestLine, 'at' | 'route' | 'url' | 'cache'>,
-    { reason, header }: MissDiagnosis,
+    diagnosis: MissDiagnosis,
   ): void {
-    this.#notCached.add([Math.floor(at / 1_000), cache, reason, route], 0);
-    this.#summary.addNotCached(route, url, { reason, header, requests: 1, lastAt: at });
+    this.#notCached.add([Math.floor(at / 1_000), cache, diagnosis.reason, route], 0);
+    this.#summary.addNotCached(route, url, { ...diagnosis, requests: 1, lastAt: at });
   }
 
   /** For a response that was counted as a success when it began. */

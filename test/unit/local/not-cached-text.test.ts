@@ -21,3 +21,13 @@ it('ranks the reasons by their requests on all routes, each with its setting', (
     /\ncampaign: .*\b70 .*\n.*request\.removeQuery.*\nrequest-no-cache: .*\b50 .*\n.*cache\.requestDirectives.*\nvary: .*\b7 .*\n.*cache\.ignoreVary.*\n$/,
   );
 });
+
+it('gives one list of the cookies to remove, from all routes', () => {
+  const routes = [['b', 'a'], ['c', 'a'], []].map((cookies, i) => ({
+    route: `${i}`,
+    reasons: [{ ...count('cookie', 1), cookies }],
+  }));
+  expect(notCachedParts({ since: 0, routes, urls: [] }, 0).at(-1)).toMatch(
+    /request\.removeCookies.*\["a", "b", "c"\]/,
+  );
+});

@@ -3,7 +3,7 @@
 // for all others it is null.
 
 import type { Explained, Explanation } from '../../../core/api/explain.ts';
-import type { MissDiagnosis } from '../../../core/cache/diagnose-miss.ts';
+import type { MissDiagnosis } from '../../../core/cache/storing/diagnose-miss.ts';
 import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
 import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';

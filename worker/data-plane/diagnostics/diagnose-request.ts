@@ -2,7 +2,7 @@
 // cached. A body may break off or outgrow the cache after the request was counted, so those are reported separately.
 
 import type { RequestLine } from '../../../core/api/diagnostics.ts';
-import { diagnoseMiss, type MissSeen } from '../../../core/cache/diagnose-miss.ts';
+import { diagnoseMiss, type MissSeen } from '../../../core/cache/storing/diagnose-miss.ts';
 import { unknownSessionsOf } from '../../../core/config/unknown-session.ts';
 import { fieldValue } from '../../../core/http/fields.ts';
 import { isAwaited } from '../../../core/metrics/is-awaited.ts';
@@ -67,8 +67,13 @@ export function noteMiss(ctx: RequestContext, seen: Omit<MissSeen, 'request'>): 
     unknownSessionsOf(snapshot.config, route, fields).join('=…, ');
   if (names) state.notCached = { reason: 'unknown-session', header: `set-cookie: ${names.slice(0, 128)}=…` };
   if (names || state.cache === 'method' || !route.cache.enabled) return;
-  const request = { fields: ctx.fields, credentials: ctx.credentials, keyedUrl: urlOf(ctx.keyedUrl.key) };
-  ctx.state.notCached = diagnoseMiss({ ...seen, request }, ctx.route.cache);
+  const request = {
+    fields: ctx.fields,
+    credentials: ctx.credentials,
+    keyedUrl: urlOf(ctx.keyedUrl.key),
+    keyParts: () => ctx.keyPartsBy(ctx.fields),
+  };
+  ctx.state.notCached = diagnoseMiss({ ...seen, request }, route.cache, ctx.edge.now());
 }
 
 /** For a body of unknown length, which has outgrown a limit after the response began. */

@@ -1,15 +1,17 @@
 // What is blamed for a miss.
 import { expect, it } from 'vitest';
-import { diagnoseMiss } from '../../../../core/cache/diagnose-miss.ts';
 import { credentialsOf } from '../../../../core/cache/request-credentials.ts';
+import { diagnoseMiss } from '../../../../core/cache/storing/diagnose-miss.ts';
+import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 
 function diagnose(keyedUrl: string, notStored: string | null = null) {
   const fields = [['cookie', 'theme=dark; sid=secret']] as const;
-  const request = { fields, credentials: credentialsOf(fields), keyedUrl };
+  const request = { fields, credentials: credentialsOf(fields), keyedUrl, keyParts: () => [] };
   return diagnoseMiss(
     { lookupReason: 'uri-miss', notStored, stored: null, request, response: { status: 200, fields: [] } },
     { ...DEFAULT_CACHE_POLICY, sessionCookies: ['sid'] },
+    0,
   );
 }
 
@@ -20,4 +22,37 @@ it('blames the parameters of campaigns', () => {
 
 it('names the session cookie without its value', () => {
   expect(diagnose('/', 'session')).toEqual({ reason: 'session', header: 'cookie: sid=…' });
+});
+
+it.each<[Record<string, string>, string, string[] | undefined]>([
+  [{ 'cache-control': 'max-age=60' }, 'cookie', ['_chat', 'ab.1']],
+  [{ 'cache-control': 'max-age=60', vary: 'Accept, Cookie' }, 'vary', ['_chat', 'ab.1']],
+  [{ 'cache-control': 'public, max-age=60', vary: 'Accept' }, 'vary', undefined],
+  [{ etag: '"1"' }, 'cookie', undefined],
+  [{}, 'cookie', undefined],
+])('for a response with %j, has the reason %s and blames the cookies %j', (headers, reason, cookies) => {
+  const fields = [
+    ['cookie', '_chat=1; _chat=2; lang=de; PHPSESSID=1; csrftoken=1; a*b=1; secret; ab.1=2'],
+  ] as const;
+  const [keyParts, response] = [
+    [['cookie:lang', 'de']] as const,
+    { status: 200, fields: Object.entries(headers) },
+  ];
+  const request = {
+    method: 'GET',
+    fields,
+    credentials: credentialsOf(fields),
+    keyedUrl: '/',
+    keyParts: () => keyParts,
+  };
+  const policy = { ...DEFAULT_CACHE_POLICY, sessionCookies: ['sid'] };
+  const decision = decideStorable({ request, response, keyParts, requestedAt: 0, receivedAt: 0 }, policy);
+  const [stored, notStored] =
+    decision.type === 'storable' ? [decision.stored, null] : [null, decision.reason];
+  const diagnosis = diagnoseMiss(
+    { lookupReason: 'vary-miss', stored, notStored, request, response },
+    policy,
+    0,
+  );
+  expect([diagnosis?.reason, diagnosis?.cookies]).toEqual([reason, cookies]);
 });

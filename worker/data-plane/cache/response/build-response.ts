@@ -11,6 +11,7 @@ import {
 } from '../../../../core/cache/serving/respond.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { withoutRange } from '../../../../core/cache/storing/range-fill.ts';
+import { isIdentityRefusal } from '../../../../core/cache/storing/revalidation.ts';
 import { appendCacheStatus, type CacheStatus } from '../../../../core/http/caching/cache-status.ts';
 import { keepPrivate } from '../../../../core/http/caching/keep-private.ts';
 import type { ByteRange } from '../../../../core/http/caching/ranges.ts';
@@ -92,7 +93,7 @@ export function noteStale(ctx: RequestContext, fromStale: FromStale, isStored: b
     const fields = [...stored.fields, ...origin.response.fields.filter(([name]) => name === 'age')];
     noteMiss(ctx, {
       lookupReason: cached.reason,
-      notStored: null,
+      notStored: fromStale.keepMs === 0 && isIdentityRefusal(reason) ? reason : null,
       stored,
       response: { status: stored.status, fields },
     });

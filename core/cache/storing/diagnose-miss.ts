@@ -1,22 +1,32 @@
 // Decides why a response from an origin will not be a cache hit next time, and finds the header that is to blame. An
 // ordinary miss, whose response is stored and fresh, has no reason, unless a setting would have avoided it.
 
-import { limitedTo } from '../http/caching/cache-control.ts';
-import { responseControl } from '../http/caching/targeted-control.ts';
-import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
-import { sessionCookieOf } from '../http/session-cookies.ts';
-import { explicitLifetimeMs } from './freshness.ts';
-import { isNotCachedReason, type NotCachedReason } from './not-cached-reasons.ts';
-import type { CachePolicy } from './policy.ts';
-import type { Credentials } from './request-credentials.ts';
-import { staleWhileRevalidateMs } from './stale-windows.ts';
-import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
-import type { StoredResponse } from './stored-response.ts';
+import { limitedTo } from '../../http/caching/cache-control.ts';
+import { responseControl } from '../../http/caching/targeted-control.ts';
+import type { SelectingFields } from '../../http/caching/vary.ts';
+import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
+import { isSessionCookie, ONLY_COMMON, sessionCookieOf } from '../../http/session-cookies.ts';
+import { explicitLifetimeMs } from '../freshness.ts';
+import {
+  COOKIE_NAMES_MAX,
+  isNotCachedReason,
+  mergeCookieNames,
+  type NotCachedReason,
+} from '../not-cached-reasons.ts';
+import type { CachePolicy } from '../policy.ts';
+import { unkeyedCookieNames, withoutUnkeyedCookies } from '../request-cookies.ts';
+import type { Credentials } from '../request-credentials.ts';
+import { staleWhileRevalidateMs } from '../stale-windows.ts';
+import { HEURISTICALLY_CACHEABLE } from '../statuses.ts';
+import type { StoredResponse } from '../stored-response.ts';
+import { decideStorable } from './storable.ts';
 
 export interface MissDiagnosis {
   readonly reason: NotCachedReason;
   /** A header line, without values that may be secret. */
   readonly header: string | null;
+  /** The names of the cookies without which the response would have been cached. */
+  readonly cookies?: readonly string[];
 }
 
 export interface MissSeen {
@@ -27,21 +37,63 @@ export interface MissSeen {
   readonly stored: StoredResponse | null;
   readonly response: { readonly status: number; readonly fields: Fields };
   /** `keyedUrl` has only the parameters that are in the cache key. */
-  readonly request: { readonly fields: Fields; readonly credentials: Credentials; readonly keyedUrl: string };
+  readonly request: {
+    readonly fields: Fields;
+    readonly credentials: Credentials;
+    readonly keyedUrl: string;
+    keyParts(): SelectingFields;
+  };
 }
 
 const HEADER_CHARACTERS_MAX = 200;
+const PLAIN_NAME = /^[\w.%-]{1,64}$/;
+const FORM_COOKIE = /[cx]srf|antiforgery/i;
 /** Mailings and advertising networks add these to links, often with another value for each click. */
 const CAMPAIGN_PARAMETER =
   /[?&](?:utm_[a-z]+|gad_[a-z]+|gclid|gbraid|wbraid|dclid|fbclid|msclkid|ttclid|srsltid|mc_[ce]id)=/;
 
 /** O(fields). */
-export function diagnoseMiss(seen: MissSeen, policy: CachePolicy): MissDiagnosis | null {
+export function diagnoseMiss(seen: MissSeen, policy: CachePolicy, nowMs: number): MissDiagnosis | null {
   const reason = reasonOf(seen, policy);
   if (reason === null) return null;
   const header = headerOf(reason, seen, policy);
   const isLong = header !== null && header.length > HEADER_CHARACTERS_MAX;
-  return { reason, header: isLong ? `${header.slice(0, HEADER_CHARACTERS_MAX - 1)}…` : header };
+  const cookies = reason === 'cookie' || reason === 'vary' ? cookiesToBlame(reason, seen, policy, nowMs) : [];
+  return {
+    reason,
+    ...(cookies.length > 0 && { cookies }),
+    header: isLong ? `${header.slice(0, HEADER_CHARACTERS_MAX - 1)}…` : header,
+  };
+}
+
+/** Only names that are safe in a setting, and none that an application probably needs. */
+function cookiesToBlame(
+  reason: 'cookie' | 'vary',
+  seen: MissSeen,
+  policy: CachePolicy,
+  nowMs: number,
+): string[] {
+  const { request, response, stored } = seen;
+  if (reason === 'vary' && !stored?.vary.some(([name]) => name === 'cookie')) return [];
+  const keyParts = request.keyParts();
+  const anonymous = {
+    method: 'GET',
+    credentials: request.credentials,
+    fields: withoutUnkeyedCookies(request.fields, keyParts),
+  };
+  const decision = decideStorable(
+    { request: anonymous, response, keyParts, requestedAt: nowMs, receivedAt: nowMs },
+    policy,
+  );
+  if (decision.type !== 'storable' || isNeverHit(decision.stored, policy)) return [];
+  return mergeCookieNames(
+    [],
+    unkeyedCookieNames(request.fields, keyParts)
+      .slice(0, COOKIE_NAMES_MAX)
+      .filter(
+        (name) => PLAIN_NAME.test(name) && !FORM_COOKIE.test(name) && !isSessionCookie(name, ONLY_COMMON),
+      ),
+  );
 }
 
 function reasonOf(seen: MissSeen, policy: CachePolicy): NotCachedReason | null {
