@@ -661,6 +661,26 @@ describe(
   },
 );
 
+describe(
+  'messages that do not get through',
+  onlyIf(defaultWorld === 'plain', 'applies to plain workerd only, and runs there'),
+  () => {
+    const host = '\r\nHost: fetch.test';
+    it.each([
+      [`GET /a HTTP/1.0${host}`, '200 OK', 200],
+      ['GET /a HTTP/1.0', '200 OK', 400],
+      [`MKCALENDAR /a HTTP/1.1${host}`, '200 OK', 501],
+      [`LINK /a HTTP/1.1${host}`, '200 OK', 501],
+      [`GET /a HTTP/1.1${host}`, '200 OK\r\nX-Long: a\r\n b', 502],
+      [`GET /a HTTP/1.1${host}`, '999 Denied', 502],
+    ])('%j with the response %j gets %i', async (request, response, status) => {
+      rawOrigin.response = `HTTP/1.1 ${response}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`;
+      const received = await rawExchange(product.url, `${request}\r\nConnection: close\r\n\r\n`);
+      expect(Number(received.slice(9, 12))).toBe(status);
+    });
+  },
+);
+
 describe('failures', () => {
   it('of a connection cause a single retry, at another backend', async () => {
     for (let i = 0; i < 6; i++) {

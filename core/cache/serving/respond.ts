@@ -1,6 +1,12 @@
 // Builds the client's response from a stored one: the full body, ranges, no body, or 304 if the client already has it
 // (RFC 9111 §4, §4.3.2; RFC 9110 §13.2.2 for the order of conditions).
-import { parseEntityTag, parseEntityTagList, strongMatch, weakMatch } from '../../http/caching/etag.ts';
+import {
+  listsMalformedTag,
+  parseEntityTag,
+  parseEntityTagList,
+  strongMatch,
+  weakMatch,
+} from '../../http/caching/etag.ts';
 import {
   areAscending,
   type ByteRange,
@@ -218,7 +224,8 @@ function isNotModified(
     const tags = parseEntityTagList(ifNoneMatch);
     if (tags === '*') return true;
     const own = entityTagOf(stored.fields);
-    return own !== null && (tags ?? []).some((tag) => weakMatch(tag, own));
+    if (own === null) return listsMalformedTag(ifNoneMatch, fieldValue(stored.fields, 'etag') ?? '');
+    return (tags ?? []).some((tag) => weakMatch(tag, own));
   }
 
   // RFC 9110 §13.1.3: ignored if it is not a valid date, or if there is an If-None-Match.

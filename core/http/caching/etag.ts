@@ -40,6 +40,11 @@ export function parseEntityTagList(text: string): '*' | readonly EntityTag[] | n
   return tags.length === 0 ? null : tags;
 }
 
+/** Some origins send a tag without quotes, and clients return it as it is. nginx and Varnish compare it as text too. */
+export function listsMalformedTag(list: string, tag: string): boolean {
+  return tag !== '' && (list === tag || list.split(',').some((member) => member.trim() === tag));
+}
+
 /** RFC 9110 §8.8.3.2: neither is weak and the opaque parts are equal. */
 export function strongMatch(a: EntityTag, b: EntityTag): boolean {
   return !a.weak && !b.weak && a.opaque === b.opaque;

@@ -310,6 +310,24 @@ export const VALIDATION: readonly ConformanceCase[] = [
     [['if-none-match', 'abc']],
     200,
   ),
+  ...(
+    [
+      ['0x8D', 304],
+      ['0x7C, 0x8D', 304],
+      ['0x8', 200],
+      ['"0x8D"', 200],
+    ] as const
+  ).map(([tags, status], i) =>
+    conditional(
+      `inm-unquoted-etag-${i}`,
+      INM,
+      'chosen',
+      `${tags} gets ${status} for the unquoted ETag 0x8D`,
+      [['etag', '0x8D'], MODIFIED],
+      [['if-none-match', tags]],
+      status,
+    ),
+  ),
   conditional(
     'inm-over-ims',
     INM,
