@@ -40,8 +40,13 @@ export const STALE_IF_ERROR_SECONDS = 86_400;
 /** The part of the policy that matters for stored responses. Shards get it with every lookup. */
 export type ReusePolicy = Pick<
   CachePolicy,
-  'requestDirectives' | 'staleWhileRevalidateSeconds' | 'maxTtlSeconds' | 'sessionCookies'
+  | 'requestDirectives'
+  | 'staleWhileRevalidateSeconds'
+  | 'maxTtlSeconds'
+  | 'sessionCookies'
+  | 'shareWithCookies'
 > & {
+  readonly statusTtlSeconds?: CachePolicy['statusTtlSeconds'];
   /** A shard has them in `legacy`. */
   readonly targetedFields?: readonly string[] | undefined;
   /** Without it, responses of earlier releases are used only if their key parts are equal to the request's. */

@@ -1,16 +1,21 @@
-// What a route with `sessionCookies` shares. No list of cookie names is complete, so the list only decides who bypasses
-// the cache: any cookie or credential may have made a response personal, unless the origin says that it is for everyone.
+// The rules on sharing that apply both when a response is stored and when it is used. No list of cookie names is
+// complete, so `sessionCookies` only decides who bypasses the cache: any cookie or credential may have made a response
+// personal, unless the origin says that it is for everyone.
 import {
   type CacheControl,
   directiveSeconds,
   hasDirective,
+  limitedTo,
   parseCacheControl,
 } from '../http/caching/cache-control.ts';
 import { responseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 import { isHtml } from '../http/is-html.ts';
+import { dateFieldAt, explicitLifetimeMs } from './freshness.ts';
 import type { ReusePolicy } from './policy.ts';
+import { requestCookies } from './request-cookies.ts';
 import { hasTtl, staleUseMs } from './stale-windows.ts';
+import { STATUSES_OF_THE_REQUEST } from './statuses.ts';
 import type { StoredResponse } from './stored-response.ts';
 import { entityTagOf, hasValidator } from './validators.ts';
 
@@ -27,12 +32,44 @@ const allowsSharing = (control: CacheControl): boolean =>
 const targetedFieldsOf = ({ targetedFields, legacy }: ReusePolicy) =>
   targetedFields ?? legacy?.targetedFields ?? [];
 
+/** Servers add a page's caching headers to such a refusal too, so only the operator can allow sharing it. */
+export function concernsOneRequest(status: number, { statusTtlSeconds }: ReusePolicy): boolean {
+  return STATUSES_OF_THE_REQUEST.has(status) && statusTtlSeconds?.[status] === undefined;
+}
+
+/** True if the origin itself lets the response be reused. Otherwise it may count on seeing each request with its cookies. */
+export function hasOriginTtl(
+  { status, fields }: Pick<StoredResponse, 'status' | 'fields'>,
+  receivedAt: number,
+  policy: ReusePolicy,
+): boolean {
+  const control = responseControl(fields, targetedFieldsOf(policy));
+  const dateAt = dateFieldAt(fields, receivedAt) ?? receivedAt;
+  const ttlMs = explicitLifetimeMs({ status, fields, control, dateAt, receivedAt }) ?? 0;
+  return ttlMs > 0 && limitedTo(control.control, 'no-cache') !== 'all';
+}
+
+/** True if the response is reused only because of a route's TTL, its minimum or a heuristic. */
+export function hasOnlyRouteTtl(stored: StoredResponse, policy: ReusePolicy): boolean {
+  return hasTtl(stored) && !stored.alwaysValidate && !hasOriginTtl(stored, stored.receivedAt, policy);
+}
+
+/** `Vary: Cookie` keeps clients apart, but does not say that a client's basket stays the same, or that its GET has no effect. */
+export function variesByUnkeyedCookies({ vary, keyParts }: StoredResponse, policy: ReusePolicy): boolean {
+  const cookie = vary.find(([name]) => name === 'cookie')?.[1];
+  if (!cookie || policy.shareWithCookies) return false;
+  return requestCookies([['cookie', cookie]], keyParts) === 'unkeyed';
+}
+
 /**
  * True for a response that an earlier release, or the route under other settings, has stored although it may not be
  * shared. It counts as absent, so that it is neither served nor the cause of a request that checks for its withdrawal.
  */
 export function isWronglyShared(stored: StoredResponse, policy: ReusePolicy): boolean {
   const { mayBePersonal, fields, freshUntilAt, receivedAt } = stored;
+  if (concernsOneRequest(stored.status, policy)) return true;
+  const wasForCookies = stored.digest !== undefined || variesByUnkeyedCookies(stored, policy);
+  if (wasForCookies && hasOnlyRouteTtl(stored, policy)) return true;
   const needsValidator = !hasTtl(stored) && freshUntilAt + staleUseMs(stored, policy) <= receivedAt;
   if (needsValidator && !hasValidator(fields, receivedAt)) return true;
   return (

@@ -5,6 +5,11 @@ export const HEURISTICALLY_CACHEABLE: ReadonlySet<number> = new Set([
   200, 203, 204, 300, 301, 308, 404, 405, 410, 414, 501,
 ]);
 
+/** These are about the preferences, the timing, the conditions, the size or the rate of one request. */
+export const STATUSES_OF_THE_REQUEST: ReadonlySet<number> = new Set([
+  304, 406, 408, 412, 413, 416, 421, 425, 429, 431,
+]);
+
 /**
  * Codes whose caching rules this cache implements (RFC 9111 §5.2.2.3 `must-understand`): the final codes of RFC 9110
  * without special rules, and 206, whose rules are in partial-responses.ts.

@@ -36,6 +36,12 @@ export interface ShardPurge<G extends PurgedGroup> {
   readonly commands: readonly NamedCommand[];
 }
 
+const REQUEST_PREFIX = 'purge/';
+
+/** False for the invalidation that an edge sends straight to a shard, as after a POST. */
+export const isPlannedPurge = ({ reqId }: { readonly reqId: string }): boolean =>
+  reqId.startsWith(REQUEST_PREFIX);
+
 /**
  * Shards come in the order of the map; those that the purge does not concern are left out. O(keys + scopes × shards).
  */
@@ -45,7 +51,7 @@ export function planPurge<G extends PurgedGroup>(
   selection: PurgeSelection,
 ): ShardPurge<G>[] {
   const named = (idSuffix: string, selector: PurgeSelector, soft: boolean): NamedCommand => ({
-    reqId: `purge/${purgeId}/${idSuffix}`,
+    reqId: `${REQUEST_PREFIX}${purgeId}/${idSuffix}`,
     command: { type: 'purge', selector, ...(soft ? { soft } : {}) },
   });
   const scopes = scopesIn(selection).map(({ idSuffix, selector, soft }) => ({

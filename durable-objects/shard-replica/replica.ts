@@ -5,6 +5,7 @@
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
 import type { Verdict } from '../../core/cache/coalescing/verdicts.ts';
+import { isPlannedPurge } from '../../core/purging/plan-purge.ts';
 import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';
 import { heldTotals } from '../../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
@@ -130,11 +131,9 @@ export class Replica {
   }
 
   #purgeVerdicts(requests: SubmitRequest['requests']): void {
-    const keys = requests.flatMap(({ command }) => {
-      if (command.type !== 'purge' || command.selector.type === 'namespace') return [];
-      return command.selector.type === 'url' ? command.selector.key : null;
-    });
-    for (const key of new Set(keys)) this.#host.verdicts.purge(key, Date.now());
+    const { verdicts } = this.#host;
+    for (const key of purgedKeysOf(requests)) verdicts.purge(key, Date.now());
+    verdicts.clearComparisons(purgedKeysOf(requests.filter(isPlannedPurge)), Date.now());
   }
 
   async lookup(request: LookupRequest): Promise<LookupReply> {
@@ -366,4 +365,13 @@ export class Replica {
   webSocketClose(socket: WebSocket): void {
     this.#host.watchers.remove(socket);
   }
+}
+
+/** Null stands for a purge that may cover any URL. */
+function purgedKeysOf(requests: SubmitRequest['requests']): Set<string | null> {
+  const keys = requests.flatMap(({ command }) => {
+    if (command.type !== 'purge' || command.selector.type === 'namespace') return [];
+    return command.selector.type === 'url' ? command.selector.key : null;
+  });
+  return new Set(keys);
 }

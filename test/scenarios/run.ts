@@ -20,14 +20,22 @@ const CONFIG: ConfigDocument = {
   ],
 };
 
+/**
+ * Sites with cookies get their own deployment, since they use up the writes that a shard has for verdicts. Those with a
+ * POST are played after the others, and would find none left.
+ */
+function deploymentOf({ scenario: { route, visits } }: Cell): string {
+  if (route !== 'sessions') return 'others';
+  return visits.some(({ method }) => method === 'POST') ? 'cookies and POSTs' : 'cookies';
+}
+
 /** Returns the outcomes by the cells' names. With `tracesCalls`, traces include the calls to the shard. */
 export async function playCells(
   cells: readonly Cell[],
   tracesCalls = false,
 ): Promise<Record<string, Outcome>> {
   const outcomes = {};
-  // Sites with cookies get their own deployment, since they use up the writes that a shard has for verdicts.
-  for (const group of Map.groupBy(cells, ({ scenario }) => scenario.route === 'sessions').values()) {
+  for (const group of Map.groupBy(cells, deploymentOf).values()) {
     const names = group.map(({ name }) => name);
     Object.assign(
       outcomes,

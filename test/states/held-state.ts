@@ -71,5 +71,12 @@ export interface HeldState {
     readonly apiKey?: UnsafeResponse;
     /** Eleven bytes of a file, which the origin sent with `Content-Range` but status 200. */
     readonly fragment?: UnsafeResponse;
+    /** These two have no TTL, and their routes have `staleWhileRevalidateSeconds`. The second has an ETag. */
+    readonly noTtl?: UnsafeResponse;
+    readonly onlyValidator?: UnsafeResponse;
+    /** Got the route's `defaultTtlSeconds`, and was fetched without its client's cookies. */
+    readonly withoutCookies?: UnsafeResponse;
+    /** A 406 with `max-age`. */
+    readonly notAcceptable?: UnsafeResponse;
   };
 }

@@ -47,6 +47,10 @@ const PAGES: Readonly<Record<string, Page>> = {
     { 'Cache-Control': 'public, max-age=0, stale-if-error=2147483648', ETag: '"account-1"' },
     'The account of Alice',
   ],
+  '/a/guest': [{}, 'The token of one guest'],
+  '/a/stock': [{ ETag: '"stock-1"' }, 'The stock near one visitor'],
+  '/a/basket': [{}, 'An empty basket'],
+  '/a/picky': [LONG, 'Not acceptable'],
   '/a/report': [{ 'Last-Modified': 'Wed, 01 Jan 2020 00:00:00 GMT' }, 'The report of key 1'],
 };
 
@@ -75,7 +79,8 @@ const origin = createServer((request, response) => {
   }
   const language = request.headers['accept-language'];
   const page = isOriginUp ? PAGES[language ? `${request.url} ${language}` : `${request.url}`] : undefined;
-  response.writeHead(page ? 200 : 503, page?.[0]).end(page?.[1]);
+  const status = request.url === '/a/picky' ? 406 : 200;
+  response.writeHead(page ? status : 503, page?.[0]).end(page?.[1]);
 });
 await new Promise<void>((listening) => origin.listen(ORIGIN.port, ORIGIN.host, listening));
 
@@ -217,6 +222,13 @@ const routesWith = (switchedPool: string) => [
   routeOf('report', { cache: { enabled: true, defaultTtlSeconds: ROUTE_TTL_MAX_SECONDS } }),
   routeOf('split', { split: [{ pool: 'b', weight: 50 }] }),
   routeOf('archive'),
+  ...['guest', 'stock'].map((id) =>
+    routeOf(id, { cache: { enabled: true, staleWhileRevalidateSeconds: ROUTE_TTL_MAX_SECONDS } }),
+  ),
+  routeOf('basket', {
+    cache: { enabled: true, sessionCookies: ['@common'], defaultTtlSeconds: ROUTE_TTL_MAX_SECONDS },
+  }),
+  routeOf('picky'),
   routeOf('film', { cache: { enabled: true, maxSlicedBytes: 100_000_000 } }),
   routeOf('alias', { pool: 'shop', rewrite: { paths: ['/page'] } }),
   routeOf('private', {
@@ -291,8 +303,13 @@ await admin('PATCH', 'config', {
   routes: routesWith('b'),
 });
 await outlastConfigStaleness();
+for (const customer of [1, 2]) await ask('GET', '/basket', { Cookie: `basket=${customer}` });
 const unsafe = {
   otherPool,
+  noTtl: await storeUnsafe('/guest', {}, 30 * DAY_MS),
+  onlyValidator: await storeUnsafe('/stock', {}, 30 * DAY_MS),
+  withoutCookies: await storeUnsafe('/basket', { Cookie: 'basket=3' }, ROUTE_TTL_MAX_SECONDS * 1_000),
+  notAcceptable: await storeUnsafe('/picky', { Accept: 'a/b' }, 2 ** 31 * 1_000),
   neverFresh: await storeUnsafe('/account', { Cookie: 'session=alice' }, 30 * DAY_MS),
   apiKey: await storeUnsafe('/report', { 'X-API-Key': 'key-1' }, ROUTE_TTL_MAX_SECONDS * 1_000),
   fragment: await storeUnsafe(

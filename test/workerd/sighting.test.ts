@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { UrlStates } from '../../core/cache/coalescing/url-state.ts';
 import type { OriginResult } from '../../worker/data-plane/attempts/make-attempt.ts';
+import type { CacheForward } from '../../worker/data-plane/cache/cache-result.ts';
 import { sight } from '../../worker/data-plane/cache/coalescing/sighting.ts';
 import type { RequestContext } from '../../worker/data-plane/request/request-context.ts';
 
@@ -21,11 +22,17 @@ it.each([
       fields: [['cookie', 'a=1']],
       keyedUrl: { key: 'page' },
       keyPartsBy: () => [],
+      keyPartsIn: () => [],
       currentFallbackPool: () => null,
     } as unknown as RequestContext;
     const response = { status: 200, fields: [], body: new ReadableStream(), bodyBytes: null };
     await new Promise<void>((resolve) => {
-      const watcher = sight(ctx, { response, first: null } as unknown as OriginResult, resolve);
+      const watcher = sight(
+        ctx,
+        {} as CacheForward,
+        { response, first: null } as unknown as OriginResult,
+        resolve,
+      );
       watcher?.onBytes(new Uint8Array(bytes));
       if (fate === 'ends') watcher?.onEnd({ type: 'complete', bytes: null });
     });

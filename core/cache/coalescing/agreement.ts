@@ -1,6 +1,7 @@
 // Finds out whether a URL's response depends on cookies. With cookies, only a public response is shared, so a site
 // whose visitors all have some might never be cached. But once two clients in a row have got the same response, the next
-// fetch is tried without cookies (coalescing/anonymous-fill.ts). The evidence travels in verdicts (verdicts.ts).
+// fetch is tried without cookies (anonymous-fill.ts), unless anything speaks against it (comparison.ts). The evidence
+// travels in verdicts (verdicts.ts).
 import { type Fields, fieldValue } from '../../http/fields.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
 import { cookiesOf } from '../request-cookies.ts';
@@ -10,14 +11,12 @@ export interface Sighting {
   readonly digest: string;
   /** That client, from `browserHashesOf`. */
   readonly by: readonly number[];
-  /** `agreed`: another client has got the same. `refuted`: a fetch without cookies has got something else. */
-  readonly state: 'seen' | 'agreed' | 'refuted';
-  /** When it was refuted; epoch ms. */
+  /** `agreed`: another client, or a fetch without cookies, has got the same. */
+  readonly state: 'seen' | 'agreed';
+  /** Only in verdicts of release 0.6.0, which have no comparison. */
   readonly refutedAt?: number | undefined;
 }
 
-/** For this long, evidence is kept, and a URL that has been refuted is left alone. */
-export const SIGHTING_MS = 3_600_000;
 /** Browsers send their oldest cookies first, so these stay the same when a script adds more. */
 const HASHED_COOKIES_MAX = 8;
 /** An origin with a few workers takes longer for this many fetches at once than for two in turn. */
@@ -43,13 +42,8 @@ export function isWorthSecondWait(fetchMs: number, requests: number, patienceMs:
 }
 
 /** `next` is undefined for a response that could not have been shared in any case. */
-export function mergeSightings(
-  last: Sighting | undefined,
-  next: Sighting | undefined,
-  nowMs: number,
-): Sighting | undefined {
-  if (last?.refutedAt !== undefined && Math.abs(nowMs - last.refutedAt) < SIGHTING_MS) return last;
-  if (next?.state !== 'seen' || last?.digest !== next.digest || last.state === 'refuted') return next;
+export function mergeSightings(last: Sighting | undefined, next: Sighting | undefined): Sighting | undefined {
+  if (next?.state !== 'seen' || last?.digest !== next.digest) return next;
   const isSameBrowser = next.by.some((hash) => last.by.includes(hash));
   return last.state === 'agreed' || !isSameBrowser ? { ...next, state: 'agreed' } : next;
 }

@@ -5,6 +5,7 @@ import { isRedirect } from '../stored-response.ts';
 import { decideStorable, type Exchange } from '../storing/storable.ts';
 import { type Cached, forbidsSharing } from '../storing/supersede.ts';
 import { varyNamesUnder } from '../variants.ts';
+import { refutationBy } from './anonymous-fill.ts';
 import { varyNamesOf } from './flight-id.ts';
 import { clientKindOf, type Evidence, SIGNED_IN, type Verdict, WITH_COOKIES } from './verdicts.ts';
 
@@ -49,8 +50,19 @@ export function judgeResponse(
   const absentAt = isAbsent ? exchange.requestedAt : undefined;
   // Origins turn single clients away, such as bots.
   const mayConcernOneClient = isAbsent || isUnexpected || status >= 400;
-  // A cookie that no list knows may be a login, which says nothing about clients with other cookies.
-  if (!mayConcernOneClient && policy.sessionCookies && clientKindOf(exchange.request) === WITH_COOKIES)
-    return { outcome: 'uncacheable', vary, mayConcernItsCookies: true };
-  return { outcome: status === 429 ? 'failed' : 'uncacheable', vary, mayConcernOneClient, absentAt };
+  const comparison = refutationBy(exchange, policy);
+  // A cookie that no list knows may be a login, and clients with other cookies may get a public page.
+  const mayBeLogin =
+    policy.sessionCookies &&
+    clientKindOf(exchange.request) === WITH_COOKIES &&
+    forbidsSharing(exchange, policy);
+  if (mayBeLogin && !mayConcernOneClient)
+    return { outcome: 'uncacheable', vary, mayConcernItsCookies: true, comparison };
+  return {
+    outcome: status === 429 ? 'failed' : 'uncacheable',
+    vary,
+    mayConcernOneClient,
+    absentAt,
+    comparison,
+  };
 }

@@ -2,7 +2,8 @@
 // of their private pages anew each time, so the newest verdicts are saved too, all in one row.
 import { setBounded } from '../../collections/set-bounded.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
-import { isLive, isUnshared, survivesPurge, type Verdict, withVerdict } from './verdicts.ts';
+import { isRefuted, mergeComparisons } from './comparison.ts';
+import { afterPurge, isAlike, isLive, isUnshared, type Verdict, withVerdict } from './verdicts.ts';
 
 const URLS_MAX = 2_000;
 const SAVED_MAX = 500;
@@ -11,10 +12,16 @@ const SAVE_EVERY_MS = 60_000;
 const BURST = 30;
 /** Sightings leave this many writes of a burst to the other verdicts. */
 const RESERVED = 10;
+/** A lost refutation can cost a client its own page. So new ones have a second budget, with this interval. */
+const SAVE_REFUTATION_EVERY_MS = 10_000;
+const CLEARED_MAX = 200;
 
 interface Saved {
   /** The time until which the writes so far have used up the budget. */
   readonly spentUntil: number;
+  readonly refutationsSpentUntil?: number;
+  /** The latest purges of comparisons, with null for all URLs. Isolates may have comparisons that this row lacks. */
+  readonly cleared?: readonly (readonly [urlHash: number | null, at: number])[];
   readonly verdicts: readonly (readonly [urlHash: number, Verdict])[];
 }
 
@@ -23,9 +30,35 @@ export interface VerdictStorage {
   write(text: string): void;
 }
 
-const isWorthSaving = ({ outcome, sighting }: Verdict) => outcome === 'uncacheable' || sighting !== undefined;
-/** A site with cookies has one for every URL, and they must not crowd out what is known of private pages. */
-const isMereSighting = ({ sighting }: Verdict) => sighting !== undefined && sighting.state !== 'refuted';
+/**
+ * What is saved first. A site with cookies has a sighting for every URL, and refutations last long, so neither may crowd
+ * out what spares a wait.
+ */
+const [UNSAVED, SIGHTING, REFUTATION, UNCACHEABLE] = [0, 1, 2, 3];
+
+function priorityOf(verdict: Verdict, nowMs: number): number {
+  const { outcome, sighting, comparison } = verdict;
+  const isCurrent = isLive(verdict, nowMs);
+  if (isCurrent && outcome === 'uncacheable' && sighting === undefined) return UNCACHEABLE;
+  if (isRefuted(comparison, nowMs)) return REFUTATION;
+  return (isCurrent && sighting) || mergeComparisons(comparison, undefined, nowMs) ? SIGHTING : UNSAVED;
+}
+
+const afterWrite = (spentUntil: number, everyMs: number, nowMs: number): number =>
+  Math.max(spentUntil, nowMs - BURST * everyMs) + everyMs;
+
+/** How far a URL has come towards a fetch without cookies. Each change is worth a write. */
+function stageOf({ sighting, comparison }: Verdict, nowMs: number): string {
+  if (isRefuted(comparison, nowMs)) return 'refuted';
+  return [sighting?.digest, comparison?.filledAt, comparison?.failures?.[0]].join();
+}
+
+/** What has arrived is older than the purge, whatever the clock of its isolate says. */
+function withoutEvidence(verdict: Verdict, nowMs: number): Verdict {
+  const { refutedAt, responses = [], failures = [] } = verdict.comparison ?? {};
+  if (!isRefuted(verdict.comparison, nowMs) && responses.length + failures.length === 0) return verdict;
+  return { ...verdict, comparison: { refutedAt, purgedAt: Math.max(nowMs, refutedAt ?? 0) } };
+}
 
 export class VerdictTable {
   readonly #storage: VerdictStorage;
@@ -55,44 +88,93 @@ export class VerdictTable {
     const hash = key === null ? null : hashKey(key);
     if (hash === null) this.#allPurgedAt = nowMs;
     else setBounded(this.#urlPurgedAt, hash, nowMs, URLS_MAX);
-    // What has arrived is older than the purge, whatever the clock of its isolate says.
-    const survives = (verdict: Verdict) => survivesPurge(verdict, Number.MAX_VALUE);
-    for (const url of hash === null ? this.#byUrl.keys() : [hash]) {
-      const list = this.#byUrl.get(url);
-      if (list !== undefined) this.#byUrl.set(url, list.filter(survives));
-    }
-    const verdicts = saved.verdicts.filter(([url, one]) => (hash ?? url) !== url || survives(one));
-    if (verdicts.length < saved.verdicts.length) this.#save({ ...saved, verdicts });
+    const verdicts = this.#update(new Set([hash]), saved, (verdict) => afterPurge(verdict, Number.MAX_VALUE));
+    if (verdicts !== null) this.#save({ ...saved, verdicts });
   }
 
-  remember(key: string, verdict: Verdict, nowMs: number): void {
-    if (!survivesPurge(verdict, this.purgedAt(key, nowMs))) return;
+  /**
+   * For an operator's purge. A write to a URL clears nothing, since that is how a basket comes to differ. A null key
+   * stands for every URL. O(keys + verdicts).
+   */
+  clearComparisons(keys: Iterable<string | null>, nowMs: number): void {
+    const hashes = new Set([...keys].map((key) => (key === null ? null : hashKey(key))));
+    if (hashes.size === 0) return;
+    const saved = this.#load(nowMs);
+    const verdicts =
+      this.#update(hashes, saved, (verdict) => [withoutEvidence(verdict, nowMs)]) ?? saved.verdicts;
+    const cleared = new Map(saved.cleared);
+    for (const hash of hashes) setBounded(cleared, hash, nowMs, CLEARED_MAX);
+    this.#saved = { ...saved, verdicts, cleared: [...cleared] };
+    if (verdicts.some(([, { comparison }]) => comparison)) this.#save(this.#saved);
+  }
+
+  /** Changes the verdicts of these URLs. Returns the saved ones if that changes any of them. */
+  #update(
+    hashes: ReadonlySet<number | null>,
+    saved: Saved,
+    change: (verdict: Verdict) => Verdict[],
+  ): Saved['verdicts'] | null {
+    const isAll = hashes.has(null);
+    for (const url of isAll ? this.#byUrl.keys() : (hashes as ReadonlySet<number>)) {
+      const list = this.#byUrl.get(url);
+      if (list !== undefined) this.#byUrl.set(url, list.flatMap(change));
+    }
+    const verdicts = saved.verdicts.flatMap(([url, one]) =>
+      (isAll || hashes.has(url) ? change(one) : [one]).map((left) => [url, left] as const),
+    );
+    return saved.verdicts.some(([, one], i) => one !== verdicts[i]?.[1]) ? verdicts : null;
+  }
+
+  remember(key: string, received: Verdict, nowMs: number): void {
+    const [verdict] = afterPurge(received, this.purgedAt(key, nowMs));
+    if (verdict === undefined) return;
     const saved = this.#load(nowMs);
     const hash = hashKey(key);
-    const isAlike = ({ kind, variant }: Verdict) => kind === verdict.kind && variant === verdict.variant;
-    const current = this.#add(hash, verdict, nowMs).find(isAlike);
-    if (current === undefined) return;
-    const last = saved.verdicts.find(([other, one]) => other === hash && isAlike(one))?.[1];
-    const spentUntil = Math.max(saved.spentUntil, nowMs - BURST * SAVE_EVERY_MS) + SAVE_EVERY_MS;
-    const isInBudget = spentUntil + (isMereSighting(current) ? RESERVED * SAVE_EVERY_MS : 0) <= nowMs;
+    const purgedAt = saved.cleared?.findLast(([url]) => (url ?? hash) === hash)?.[1];
+    const comparison =
+      verdict.comparison && (mergeComparisons(verdict.comparison, { purgedAt }, nowMs) ?? {});
+    const current = this.#add(hash, { ...verdict, comparison }, nowMs).find((one) => isAlike(one, verdict));
+    if (current !== undefined) this.#saveIfDue(saved, hash, current, nowMs);
+  }
+
+  #saveIfDue(saved: Saved, hash: number, current: Verdict, nowMs: number): void {
+    const last = saved.verdicts.find(([other, one]) => other === hash && isAlike(one, current))?.[1];
+    const spentUntil = afterWrite(saved.spentUntil, SAVE_EVERY_MS, nowMs);
+    const priority = priorityOf(current, nowMs);
+    const isInBudget = spentUntil + (priority === SIGHTING ? RESERVED * SAVE_EVERY_MS : 0) <= nowMs;
     // That a page is shared again is always saved, or its crowd would go to the origin. Its fill has cost rows anyway.
     const isSharedAgain = current.outcome === 'shared' && isUnshared(last);
-    if (!isInBudget && !isSharedAgain) return;
+    const isNewlyRefuted = isRefuted(current.comparison, nowMs) && !isRefuted(last?.comparison, nowMs);
+    const refutationsSpentUntil = afterWrite(
+      saved.refutationsSpentUntil ?? 0,
+      SAVE_REFUTATION_EVERY_MS,
+      nowMs,
+    );
+    const charged = isInBudget
+      ? { spentUntil }
+      : isNewlyRefuted && refutationsSpentUntil <= nowMs && { refutationsSpentUntil };
+    if (!charged && !isSharedAgain) return;
     const isRecent =
       last?.outcome === current.outcome &&
       last.client === current.client &&
+      stageOf(last, nowMs) === stageOf(current, nowMs) &&
       current.at - last.at < SAVE_EVERY_MS;
-    const isUpToDate = isWorthSaving(current) ? isRecent : last === undefined;
+    const isUpToDate = priority === UNSAVED ? last === undefined : isRecent;
     if (isUpToDate) return;
-    this.#save({ spentUntil: isInBudget ? spentUntil : saved.spentUntil, verdicts: this.#toSave(nowMs) });
+    this.#save({
+      ...saved,
+      ...charged,
+      verdicts: this.#toSave(nowMs),
+    });
   }
 
   #toSave(nowMs: number): Saved['verdicts'] {
     return [...this.#byUrl]
-      .flatMap(([url, list]) => list.map((one) => [url, one] as const))
-      .filter(([, one]) => isWorthSaving(one) && isLive(one, nowMs))
-      .sort(([, a], [, b]) => Number(isMereSighting(b)) - Number(isMereSighting(a)))
-      .slice(-SAVED_MAX);
+      .flatMap(([url, list]) => list.map((one) => ({ url, one, priority: priorityOf(one, nowMs) })))
+      .filter(({ priority }) => priority !== UNSAVED)
+      .sort((a, b) => a.priority - b.priority)
+      .slice(-SAVED_MAX)
+      .map(({ url, one }) => [url, one]);
   }
 
   #save(saved: Saved): void {

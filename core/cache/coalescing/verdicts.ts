@@ -8,7 +8,8 @@ import { ONLY_COMMON, sessionCookieOf } from '../../http/session-cookies.ts';
 import { hashKey } from '../../sharding/key-hash.ts';
 import { credentialsOf } from '../request-credentials.ts';
 import type { IdentifiedRequest } from '../request-identity.ts';
-import { browserHashesOf, mergeSightings, SIGHTING_MS, type Sighting } from './agreement.ts';
+import { browserHashesOf, mergeSightings, type Sighting } from './agreement.ts';
+import { allowsFetchWithoutCookies, COMPARED_MS, type Comparison, mergeComparisons } from './comparison.ts';
 
 /** The kinds of client, from the least to the most likely to get a personal response. */
 export const [ANONYMOUS, WITH_COOKIES, SIGNED_IN] = [0, 1, 2];
@@ -43,6 +44,8 @@ export interface Verdict {
   readonly absentAt?: number | undefined;
   /** If only cookies keep the response out of the cache. Once clients agree on it, the outcome is `shared`. */
   readonly sighting?: Sighting | undefined;
+  /** It concerns the whole URL, so all verdicts of a list have the same. It can outlast them. */
+  readonly comparison?: Comparison | undefined;
   readonly at: number;
 }
 
@@ -64,6 +67,7 @@ export function verdictOn(
     releasesWaiters,
     absentAt,
     sighting,
+    comparison,
   }: Evidence = {},
 ): Verdict {
   const { kind } = request;
@@ -73,12 +77,14 @@ export function verdictOn(
   const client = mayConcernOneClient ? clientOf(request) : group;
   const released = releasesWaiters ? clientOf(request, []) : undefined;
   const verdict = { outcome, kind, vary, variant: variantOf(request, vary), client, released, absentAt, at };
-  if (sighting === undefined) return verdict;
-  const refutedAt = sighting.state === 'refuted' ? at : undefined;
-  return { ...verdict, sighting: { ...sighting, by: browserHashesOf(request.fields), refutedAt } };
+  return {
+    ...verdict,
+    comparison,
+    sighting: sighting && { ...sighting, by: browserHashesOf(request.fields) },
+  };
 }
 
-export interface Evidence extends Pick<Verdict, 'absentAt'> {
+export interface Evidence extends Pick<Verdict, 'absentAt' | 'comparison'> {
   readonly sighting?: Pick<Sighting, 'digest' | 'state'> | undefined;
   readonly releasesWaiters?: boolean;
   readonly vary?: readonly string[];
@@ -87,27 +93,74 @@ export interface Evidence extends Pick<Verdict, 'absentAt'> {
   readonly mayConcernItsCookies?: boolean;
 }
 
-/** Lists are ordered from the newest. A second client in a row with an unshared response speaks for all. */
-export function withVerdict(verdicts: readonly Verdict[], next: Verdict, nowMs: number): Verdict[] {
+/** Lists are ordered from the newest. If all verdicts have expired, one stays to carry the comparison. */
+export function withVerdict(verdicts: readonly Verdict[], received: Verdict, nowMs: number): Verdict[] {
+  const next = upgraded(received);
+  const live = inserted(verdicts, next, nowMs);
+  const comparison = mergeComparisons(comparisonOf(verdicts), next.comparison, nowMs);
+  if (comparison === undefined) return live;
+  const mayAgree = allowsFetchWithoutCookies(comparison, nowMs);
+  return (live.length > 0 ? live : [next]).map((one) => ({
+    ...(mayAgree ? one : withoutAgreement(one)),
+    comparison,
+  }));
+}
+
+/** The verdict to send for a request that has none of its own. */
+export const carrierOf = (verdicts: readonly Verdict[]): Verdict | undefined =>
+  verdicts.find(({ comparison }) => comparison !== undefined);
+
+export const comparisonOf = (verdicts: readonly Verdict[]) => carrierOf(verdicts)?.comparison;
+
+/** Release 0.6.0 also let clients agree on responses without a TTL, so only its refutations count. */
+function upgraded(verdict: Verdict): Verdict {
+  const { sighting, comparison } = verdict;
+  if (sighting === undefined || comparison !== undefined) return verdict;
+  return expired({ ...verdict, comparison: { refutedAt: sighting.refutedAt } });
+}
+
+const expired = ({ kind, variant, comparison }: Verdict): Verdict => ({
+  outcome: 'shared',
+  kind,
+  vary: [],
+  variant,
+  comparison,
+  at: Number.MIN_SAFE_INTEGER,
+});
+
+/** Nobody waits for a second sighting either. */
+function withoutAgreement(verdict: Verdict): Verdict {
+  if (verdict.sighting === undefined) return verdict;
+  return {
+    ...verdict,
+    outcome: 'uncacheable',
+    client: undefined,
+    sighting: { ...verdict.sighting, state: 'seen' },
+  };
+}
+
+/** True if one replaces the other. */
+export const isAlike = (a: Verdict, b: Verdict): boolean => a.kind === b.kind && a.variant === b.variant;
+
+function inserted(verdicts: readonly Verdict[], next: Verdict, nowMs: number): Verdict[] {
   const live = verdicts.filter((verdict) => isLive(verdict, nowMs));
-  const last = live.find(({ kind, variant }) => kind === next.kind && variant === next.variant);
+  const last = live.find((verdict) => isAlike(verdict, next));
   if (!isLive(next, nowMs) || (last !== undefined && last.at > next.at)) return live;
-  return [merged(last, next, nowMs), ...live.filter((verdict) => verdict !== last)]
+  return [merged(last, next), ...live.filter((verdict) => verdict !== last)]
     .sort((a, b) => b.at - a.at)
     .slice(0, VERDICTS_MAX);
 }
 
-function merged(last: Verdict | undefined, next: Verdict, nowMs: number): Verdict {
-  const sighting =
-    next.outcome === 'failed' ? undefined : mergeSightings(last?.sighting, next.sighting, nowMs);
+/** A second client in a row with an unshared response speaks for all. */
+function merged(last: Verdict | undefined, next: Verdict): Verdict {
+  const sighting = mergeSightings(last?.sighting, next.sighting);
   if (sighting?.state === 'agreed') return { ...next, outcome: 'shared', client: undefined, sighting };
-  if (next.outcome === 'shared' && next.sighting === undefined) return next;
-  const own: Verdict = sighting ? { ...next, outcome: 'uncacheable', sighting } : next;
+  if (next.outcome === 'shared') return next;
   // After a response of another sort, a first sighting is worth the wait for a second.
   const isFirstSighting = sighting !== undefined && last?.sighting === undefined;
   return isUnshared(last) && last.client !== next.client && !isFirstSighting
-    ? { ...own, client: undefined }
-    : own;
+    ? { ...next, client: undefined }
+    : next;
 }
 
 /** What one kind of client does not share, the more personal kinds do not either, and vice versa. */
@@ -131,9 +184,13 @@ export function verdictFor(
   return verdictFor(verdicts, { ...request, form: 'full' }, nowMs, arrivedAt);
 }
 
-export function survivesPurge({ absentAt, outcome, released, at }: Verdict, purgedAt: number): boolean {
+/** What is left of a verdict once its URL has been purged or invalidated. */
+export function afterPurge(verdict: Verdict, purgedAt: number): Verdict[] {
+  const { absentAt, outcome, released, at, comparison } = verdict;
   // Release 0.5.0 marks a redirect, 404 or 410 only with `released`.
-  return purgedAt < (absentAt ?? (outcome === 'uncacheable' && released !== undefined ? at : Infinity));
+  if (purgedAt < (absentAt ?? (outcome === 'uncacheable' && released !== undefined ? at : Infinity)))
+    return [verdict];
+  return comparison === undefined ? [] : [expired(verdict)];
 }
 
 export function isUnshared(
@@ -144,7 +201,7 @@ export function isUnshared(
 
 /** `at` is by another isolate's clock, which may be ahead. */
 export const isLive = ({ outcome, at, sighting }: Verdict, nowMs: number): boolean =>
-  Math.abs(nowMs - at) < (sighting ? SIGHTING_MS : TTL_MS[outcome]);
+  Math.abs(nowMs - at) < (sighting ? COMPARED_MS : TTL_MS[outcome]);
 
 const hashes = new WeakMap<SelectingFields, number>();
 

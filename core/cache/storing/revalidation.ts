@@ -13,6 +13,7 @@ import {
   identityOf,
   unsharedIdentity,
 } from '../request-identity.ts';
+import { hasOriginTtl } from '../sharing-rule.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { entityTagOf, hasValidator, lastModifiedAt } from '../validators.ts';
 import { varyNamesUnder } from '../variants.ts';
@@ -74,10 +75,11 @@ export function freshen(stored: StoredResponse, notModified: NotModified, policy
   const decision = evaluateResponse({ status: stored.status, fields }, context, policy);
   if (decision.type === 'storable') {
     const { stored: freshened, variant, keepMs } = decision;
+    const keepsDigest = stored.digest !== undefined && hasOriginTtl(freshened, receivedAt, policy);
     const reason = wouldBecomePersonal(stored, freshened) ? unsharedIdentity(identity, policy) : null;
     return {
       type: 'freshened',
-      stored: stored.digest === undefined ? freshened : { ...freshened, digest: stored.digest },
+      stored: keepsDigest ? { ...freshened, digest: stored.digest } : freshened,
       variant,
       keepMs: reason ? 0 : keepMs,
       notStoredReason: reason,

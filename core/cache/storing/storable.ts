@@ -24,7 +24,12 @@ import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
 import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
-import { isForEveryone } from '../sharing-rule.ts';
+import {
+  concernsOneRequest,
+  hasOnlyRouteTtl,
+  isForEveryone,
+  variesByUnkeyedCookies,
+} from '../sharing-rule.ts';
 import { staleUseMs } from '../stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
 import { isRedirect, type SlicedBody, type StoredResponse } from '../stored-response.ts';
@@ -161,6 +166,7 @@ export function evaluateResponse(
   // "the response status code is final"; "if the response status code is 206 or 304 … the cache understands the
   // response status code". A 206 that was not requested is not a known range, and a 304 is not a representation.
   if (status < 200 || status > 599 || status === 304) return notStored('status');
+  if (concernsOneRequest(status, policy)) return notStored('status');
   if ((status === 206) !== (context.part !== null)) return notStored('status');
   if (context.part === null && declaresFragment(fields)) return notStored('content-range');
 
@@ -252,6 +258,8 @@ export function evaluateResponse(
     ...(identity.credentialsHash !== undefined && { credentialsHash: identity.credentialsHash }),
     servesAuthorized,
   };
+  const hadCookies = unshared === 'cookie' || variesByUnkeyedCookies(stored, policy);
+  if (hadCookies && hasOnlyRouteTtl(stored, policy)) return notStored('cookie');
   return { type: 'storable', stored, variant: variantOf(context), keepMs: keepMsOf(stored, policy) };
 }
 

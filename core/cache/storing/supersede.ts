@@ -9,6 +9,7 @@ import { withFallback } from '../fallback.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
+import { STATUSES_OF_THE_REQUEST } from '../statuses.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING } from '../variants.ts';
 import { decideStorable, type Exchange, type NotStoredReason, type Storable } from './storable.ts';
@@ -28,9 +29,6 @@ export interface Cached {
   /** It is another variant or a part, which could not have served the request. */
   readonly isSibling: boolean;
 }
-
-/** These are about the preferences, the timing, the conditions, the size or the rate of one request. */
-const STATUSES_OF_THE_REQUEST = new Set([304, 406, 408, 412, 413, 416, 421, 425, 429, 431]);
 
 const LACKS_BODY = new Set<NotStoredReason>(['head', 'range', 'content-range']);
 const REASONS_OF_THE_CLIENT = new Set<NotStoredReason>([

@@ -5,6 +5,7 @@ import { isRangeRequest } from '../../../core/cache/bypass.ts';
 import { expectedSelecting, flightIdOf } from '../../../core/cache/coalescing/flight-id.ts';
 import type { VerdictTable } from '../../../core/cache/coalescing/verdict-table.ts';
 import {
+  carrierOf,
   clientKindOf,
   isUnshared,
   type Verdict,
@@ -58,7 +59,7 @@ export function chooseFlight(
   const expectedMs = chosen && chosen.receivedAt - chosen.requestedAt;
   return {
     terms: { flight, kind, isReload, expectedMs, patienceMs, pool, mayDuplicate, skips, confirms },
-    verdict: own ?? unshared[0],
+    verdict: own ?? unshared[0] ?? carrierOf(verdicts),
     purgedAt: table.purgedAt(key, nowMs),
   };
 }

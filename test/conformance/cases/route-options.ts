@@ -728,11 +728,25 @@ const TTL_NEEDED = Object.entries(STALE_USES).flatMap(([use, step]): Conformance
   ];
 });
 
+const REFUSALS = [406, 412, 429].flatMap((status) =>
+  [false, true].map(
+    (isListed): ConformanceCase => ({
+      id: `refusal-${status}${isListed ? '-listed' : ''}`,
+      section: 'RFC 9111 §3',
+      kind: 'chosen',
+      title: `a ${status} with a TTL ${isListed ? 'is shared if the route lists it' : 'reaches no other client'}`,
+      policy: { statusTtlSeconds: { [isListed ? status : 404]: 60 } },
+      steps: [{ origin: { status, fields: [HOUR] } }, isListed ? REUSED : FETCHED],
+    }),
+  ),
+);
+
 export const ROUTE_OPTIONS: readonly ConformanceCase[] = [
   ...HEURISTICS,
   ...TARGETED,
   ...WINDOWS,
   ...TTL_NEEDED,
+  ...REFUSALS,
   ...ROUTE,
   ...KEYS,
 ];

@@ -184,7 +184,7 @@ export const UPDATES: readonly ConformanceCase[] = [
       ['cache-control', 'public'],
       ['last-modified', -86_400 * 100],
     ],
-    REUSED,
+    FETCHED,
   ),
   withCookies('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], {
     ...stored(TAG),

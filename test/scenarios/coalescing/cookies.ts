@@ -91,10 +91,75 @@ const SCENARIOS: Scenario[] = [
     limits: { fetches: 12, waitMs: 3 * (SLOW_MS + HANDOVER_MS) },
   },
   {
-    name: "a crowd after a member's private page",
-    origin: (request) => (isMember(request) ? personal(request) : page()),
-    visits: [...inTurn(2, member, -6_000), ...crowd(30, scripted)],
+    name: "a crowd after a listed session's private page",
+    origin: (request) => (isSignedIn(request) ? personal(request) : page()),
+    visits: [...inTurn(2, signedIn, -6_000), ...crowd(30, scripted)],
     limits: { fetches: 3, waitMs: 3 * (RENDER_MS + HANDOVER_MS) },
+  },
+  {
+    name: "a crowd on a public page after a member's private one",
+    origin: (request) =>
+      isMember(request) ? personal(request) : page(RENDER_MS, { 'cache-control': 'public, max-age=600' }),
+    visits: [...inTurn(2, member, -6_000), ...crowd(30, scripted)],
+    limits: { fetches: 1, waitMs: RENDER_MS + HANDOVER_MS },
+  },
+  ...Object.entries<Reply>({
+    'another page': fast('full'),
+    'a private page': fast('full', { 'cache-control': 'private', vary: 'Accept' }),
+    'a page without a TTL': { ...fast('full'), headers: {} },
+    'a redirect': { ...fast('moved'), status: 302, headers: { location: '/de' } },
+  }).map(([kind, reply]) => ({
+    name: `equal teasers do not reach a member who has got ${kind}`,
+    origin: (request: OriginRequest) => (isMember(request) ? reply : fast('teaser')),
+    visits: [
+      one(member, -40_000),
+      one(scripted, -20_000, { method: 'POST', isIgnored: true }),
+      ...inTurn(4, scripted),
+      one(member, 20_000),
+    ],
+    limits: { fetches: 5, waitMs: FAST_MS },
+  })),
+  {
+    name: 'equal teasers do not reach members who have agreed on the full page',
+    origin: (request) => fast(isMember(request) ? 'full' : 'teaser'),
+    visits: [...inTurn(2, member, -6_000), ...inTurn(4, scripted), one(member, 8_000)],
+    limits: { fetches: 6, waitMs: 2 * FAST_MS },
+  },
+  {
+    name: "304s for a teaser do not overrule a member's page",
+    origin: (request) => fast(isMember(request) ? 'full' : 'teaser', BRIEF),
+    visits: [one(anonymous, -60_000), one(member, -3_000), ...inTurn(4, scripted), one(member, 8_000)],
+    limits: { fetches: 5, waitMs: FAST_MS },
+  },
+  {
+    name: 'a purge clears a refutation',
+    origin: (request) => (request.atMs < 0 ? personal(request) : fast()),
+    visits: [...inTurn(2, member, -40_000), ...inTurn(8, scripted)],
+    incidents: [{ type: 'purge', atMs: -20_000 }],
+    limits: { fetches: 3, waitMs: FAST_MS },
+  },
+  {
+    name: 'a page that a write has changed is cached again',
+    origin: ({ atMs }) => fast(atMs < -10_000 ? 'old' : 'new'),
+    visits: [
+      ...inTurn(3, scripted, -40_000),
+      one(scripted, -10_000, { method: 'POST', isIgnored: true }),
+      ...inTurn(8, scripted),
+    ],
+    limits: { fetches: 3, waitMs: 2 * FAST_MS },
+  },
+  ...[429, 500].map((status) => ({
+    name: `one ${status} for the fetch without them refutes nothing`,
+    origin: ({ atMs, headers }: OriginRequest) =>
+      atMs < 0 && !headers.cookie ? { ...fast('no'), status } : fast(),
+    visits: [...inTurn(3, scripted, -6_000), ...inTurn(8, scripted)],
+    limits: { fetches: 2, waitMs: FAST_MS },
+  })),
+  {
+    name: 'a cold crowd on a page with a heuristic TTL waits for no comparison',
+    origin: () => ({ ...page(), headers: { 'last-modified': new Date(0).toUTCString() } }),
+    visits: crowd(12, (id) => ({ headers: { cookie: `${SCRIPT}${id}=1` } })),
+    limits: { fetches: 12, waitMs: 2 * RENDER_MS },
   },
   {
     name: 'private pages do not queue',
@@ -134,10 +199,10 @@ const SCENARIOS: Scenario[] = [
     acrossIsolates: { fetches: 36 + 12 },
   },
   ...[200, 302, 403, 503].map((status) => ({
-    name: `an intranet that answers strangers with ${status} is tried once`,
+    name: `an intranet that answers strangers with ${status} is tried ${status < 500 ? 'once' : 'twice'}`,
     origin: (request: OriginRequest) => (isMember(request) ? fast() : { ...fast('sign-in'), status }),
     visits: [...inTurn(8, member), one(anonymous, 14_000)],
-    limits: { fetches: 10, waitMs: 2 * FAST_MS },
+    limits: { fetches: status < 500 ? 10 : 11, waitMs: 2 * FAST_MS },
   })),
   {
     name: 'a sign-in page on which strangers agree reaches no listed session',

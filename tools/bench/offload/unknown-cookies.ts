@@ -4,7 +4,7 @@ import { drawCookieName } from '../support/cookie-name.ts';
 import { WITH_TTL } from './site.ts';
 import type { Period, Visit } from './visitors.ts';
 
-export const UNKNOWN_SCRIPT = 'an unknown script cookie, no TTL';
+export const UNKNOWN_SCRIPT = 'an unknown script cookie, with a TTL';
 export const UNKNOWN_SESSION = 'an unknown session cookie too, personal pages with a TTL';
 export const UNKNOWN_CROWD = '80 concurrent misses, 76 with an unknown cookie';
 
@@ -13,13 +13,13 @@ export function unknownCookieWorkloads(seed: number, periodsUnder: (root: string
   const random = seededRandom(~seed);
   const [script, session] = [drawCookieName(random), drawCookieName(random)];
   const scriptCookie = () => `${script}=${Math.floor(random.next() * 1e9)}`;
-  const periodsWith = (sessionName: string): Period[] => {
+  const periodsWith = (sessionName: string, folder = sessionName): Period[] => {
     const change = (visit: Visit): Visit => {
       if (visit.kind === 'bot' || visit.kind === 'poller') return visit;
       const others = visit.headers.cookie?.replace('session=', `${sessionName}=`) ?? [];
       return { ...visit, headers: { ...visit.headers, cookie: [scriptCookie(), others].flat().join('; ') } };
     };
-    return periodsUnder(`/${sessionName}`).map((period) => ({
+    return periodsUnder(`/${folder}`).map((period) => ({
       ...period,
       crowd: period.crowd.map(change),
       visits: period.visits.map(change),
@@ -33,10 +33,14 @@ export function unknownCookieWorkloads(seed: number, periodsUnder: (root: string
       headers: i % 20 === 19 ? {} : { cookie: scriptCookie() },
     }),
   );
-  const silent = { ...WITH_TTL, hasTtl: false };
   return [
-    { name: UNKNOWN_SCRIPT, style: silent, periods: periodsWith('session') },
+    {
+      name: 'an unknown script cookie, no TTL',
+      style: { ...WITH_TTL, hasTtl: false },
+      periods: periodsWith('session'),
+    },
     { name: UNKNOWN_SESSION, style: { ...WITH_TTL, isCareless: true }, periods: periodsWith(session) },
-    { name: UNKNOWN_CROWD, style: silent, periods: [{ isAfterPurge: false, crowd, visits: [] }] },
+    { name: UNKNOWN_SCRIPT, style: WITH_TTL, periods: periodsWith('session', 'ttl') },
+    { name: UNKNOWN_CROWD, style: WITH_TTL, periods: [{ isAfterPurge: false, crowd, visits: [] }] },
   ];
 }

@@ -3,16 +3,22 @@ import { describe, expect, it } from 'vitest';
 import {
   browserHashesOf,
   mergeSightings,
-  SIGHTING_MS,
   type Sighting,
 } from '../../../../core/cache/coalescing/agreement.ts';
 import {
   BodyDigest,
+  comparedResponseOf,
+  digestOfContent,
   digestOfFile,
+  isInconclusive,
+  refutationBy,
   servesWithoutCookies,
 } from '../../../../core/cache/coalescing/anonymous-fill.ts';
+import { isRefuted, mergeComparisons } from '../../../../core/cache/coalescing/comparison.ts';
+import { withFallback } from '../../../../core/cache/fallback.ts';
 import type { CachePolicy } from '../../../../core/cache/policy.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
+import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { freshen } from '../../../../core/cache/storing/revalidation.ts';
 import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
@@ -103,14 +109,19 @@ it.each<[Headers, string]>([
 });
 
 it.each<[Headers, Headers, number, boolean]>([
-  [UNKNOWN, {}, 200, true],
+  [UNKNOWN, TTL, 200, true],
+  [UNKNOWN, { 'cdn-cache-control': 'max-age=60' }, 200, true],
+  [UNKNOWN, { expires: new Date(60_000).toUTCString() }, 200, true],
+  [UNKNOWN, { expires: new Date(60_000).toUTCString(), date: new Date(60_000).toUTCString() }, 200, false],
+  [UNKNOWN, {}, 200, false],
+  [UNKNOWN, control('public'), 200, false],
   [SESSION, TTL, 200, true],
   [SESSION, {}, 200, false],
   [UNKNOWN, TTL, 301, false],
   [UNKNOWN, control('private'), 200, false],
   [UNKNOWN, control('no-cache'), 200, false],
   [UNKNOWN, control('max-age=0'), 200, false],
-  [UNKNOWN, { vary: 'Cookie' }, 200, false],
+  [UNKNOWN, { ...TTL, vary: 'Cookie' }, 200, false],
   [UNKNOWN, { 'set-cookie': 'a=1' }, 200, false],
   [{ ...UNKNOWN, ...KEY }, TTL, 200, false],
 ])(
@@ -124,25 +135,112 @@ it.each<[Headers, Headers, number, boolean]>([
   },
 );
 
-it.each([
-  ['a1 a1 a1', 'seen'],
-  ['a1 a2', 'agreed'],
-  ['a1 a2 a2', 'agreed'],
-  ['a1 b2', 'seen'],
-  ['a1 a2 b3', 'seen'],
-  ['a1 private a2', 'seen'],
-  ['refuted a1 private b1 b2', 'refuted'],
-  ['refuted later a1', 'seen'],
-  ['refuted later a1 a2', 'agreed'],
-])('after the responses and clients "%s", a URL is %s', (steps, state) => {
-  let [known, nowMs]: [Sighting | undefined, number] = [undefined, 0];
-  for (const step of steps.split(' ')) {
-    const seen: Sighting = { digest: step.charAt(0), by: [Number(step[1])], state: 'seen' };
-    if (step === 'later') nowMs += SIGHTING_MS;
-    else if (step === 'refuted') known = { digest: 'a', by: [0], state: step, refutedAt: nowMs };
-    else known = mergeSightings(known, step === 'private' ? undefined : seen, nowMs);
-  }
-  expect(known?.state).toBe(state);
+describe.each<[string, Partial<CachePolicy>, Headers]>([
+  ['the default', {}, {}],
+  ['its status', { defaultTtlSeconds: 0, statusTtlSeconds: { 200: 60 } }, {}],
+  ['the minimum', { minTtlSeconds: 60 }, control('max-age=0')],
+  ['a heuristic', { defaultTtlSeconds: 0 }, { 'last-modified': new Date(-1e9).toUTCString() }],
+])('a TTL from %s', (_, settings, response) => {
+  const policy = { ...LISTED, ...settings };
+  const isReused = (request: Headers, more: Headers) => {
+    const decision = decideStorable(exchangeOf(request, { ...more, ...response }), policy);
+    return decision.type === 'storable' && lookUp(request, decision.stored, policy).decision.type === 'hit';
+  };
+
+  it('allows no fetch without cookies', () => {
+    expect(servesWithoutCookies(exchangeOf(UNKNOWN, response), policy)).toBe(false);
+  });
+
+  it.each([control('public'), { vary: 'Cookie' }])('applies only without cookies, despite %j', (more) => {
+    expect([isReused({}, more), isReused(UNKNOWN, more)]).toEqual([true, false]);
+  });
+});
+
+it.each<[string, Partial<StoredResponse>]>([
+  ["without a client's cookies", { digest: 'b1' }],
+  ['for the same cookies', { vary: [['cookie', UNKNOWN.cookie]] }],
+])("serves what was stored %s only with the origin's TTL", (_, more) => {
+  const indexes = [TTL, {}].map((response) => lookUp(UNKNOWN, { ...storedOf({}, response), ...more }).index);
+  expect(indexes).toEqual([0, null]);
+});
+
+it("applies a route's TTL despite Vary: Cookie if the route has dealt with the cookies", () => {
+  const exchange = exchangeOf(UNKNOWN, { vary: 'Accept, Cookie' });
+  expect([
+    decideStorable(exchange, LISTED),
+    decideStorable(exchange, { ...LISTED, shareWithCookies: true }),
+    decideStorable({ ...exchange, keyParts: [['cookie:who', '1']] }, LISTED),
+  ]).toMatchObject([{ reason: 'cookie' }, { type: 'storable' }, { type: 'storable' }]);
+});
+
+it('ends fetches without cookies when a 304 withdraws the TTL', () => {
+  const digests = [TTL, control('max-age=0')].map((headers) => {
+    const notModified = { ...exchangeOf({}, {}), fields: Object.entries(headers) };
+    const renewed = freshen({ ...storedOf({}, TTL), digest: 'b1' }, notModified, LISTED);
+    return renewed.type === 'freshened' && renewed.stored.digest;
+  });
+  expect(digests).toEqual(['b1', undefined]);
+});
+
+it('takes a stored response with neither a TTL nor a validator for absent', () => {
+  const tagged = storedOf({}, control('max-age=0'));
+  const bare = { ...tagged, fields: [] };
+  const policy = { ...LISTED, staleWhileRevalidateSeconds: 60 };
+  const all = [tagged, bare, { ...bare, staleIfErrorSeconds: 60 }];
+  expect(all.map((stored) => lookUp({}, stored, policy).index)).toEqual([0, null, 0]);
+});
+
+it.each<[Headers, Headers, number, boolean]>([
+  [UNKNOWN, TTL, 200, false],
+  [UNKNOWN, TTL, 206, false],
+  [UNKNOWN, {}, 304, false],
+  [UNKNOWN, control('private'), 400, false],
+  [UNKNOWN, control('no-store'), 500, false],
+  [{}, control('private'), 200, false],
+  [UNKNOWN, control('private, max-age=60'), 200, true],
+  [UNKNOWN, control('no-cache, max-age=60'), 200, true],
+  [UNKNOWN, control('private'), 304, true],
+  [UNKNOWN, {}, 200, true],
+  [UNKNOWN, TTL, 302, true],
+])('for %j, a response with %j and status %i is a refutation: %s', (request, response, status, expected) => {
+  const exchange = exchangeOf(request, response, status);
+  const ofFallback = { ...exchange, keyParts: withFallback([], 'maintenance') };
+  expect([
+    refutationBy(exchange, LISTED),
+    refutationBy(exchange, PLAIN),
+    refutationBy(ofFallback, LISTED),
+  ]).toEqual([expected ? { refutedAt: 0 } : undefined, undefined, undefined]);
+});
+
+it('concludes nothing from a server error, a rate limit or a fallback pool', () => {
+  const statuses = [200, 302, 403, 404, 429, 500, 503];
+  expect(statuses.filter((status) => isInconclusive(exchangeOf({}, {}, status)))).toEqual([429, 500, 503]);
+  expect(isInconclusive({ ...exchangeOf({}, {}), keyParts: withFallback([], 'maintenance') })).toBe(true);
+});
+
+it.each<[Headers, Headers, boolean]>([
+  [{}, {}, true],
+  [{ 'accept-encoding': 'br' }, {}, true],
+  [{}, { 'content-encoding': 'gzip' }, true],
+  [{ 'accept-encoding': 'br' }, { 'content-encoding': 'br' }, false],
+  [{ 'accept-language': 'de' }, {}, false],
+])('other bytes for %j with %j are a difference: %s', (request, response, expected) => {
+  const responses = [exchangeOf({}, {}), exchangeOf(request, response)].map((exchange, i) =>
+    comparedResponseOf(exchange, ['accept-encoding', 'accept-language'], `${i}`),
+  );
+  expect(isRefuted(mergeComparisons({ responses }, undefined, 0), 0)).toBe(expected);
+});
+
+it('digests a confirmed response like a 200', () => {
+  const [stored, body] = [storedOf({}, { etag: '"1"' }), Uint8Array.of(1, 2)];
+  const digest = new BodyDigest(stored.fields);
+  digest.add(body);
+  const sliced = { ...stored, sliced: { generation: '', bytes: 1e6 } };
+  expect([
+    digestOfContent(stored, body, 2),
+    digestOfContent(stored, null, 2),
+    digestOfContent(sliced, new Uint8Array(), 0),
+  ]).toEqual([digest.value, undefined, digestOfFile(stored, 1e6)]);
 });
 
 it.each<[Headers, string]>([
@@ -158,7 +256,7 @@ it.each<[Headers, string]>([
     by: browserHashesOf(Object.entries(headers)),
     state: 'seen',
   });
-  expect(mergeSightings(seenBy(first), seenBy({ ...first, ...changes }), 0)?.state).toBe(state);
+  expect(mergeSightings(seenBy(first), seenBy({ ...first, ...changes }))?.state).toBe(state);
 });
 
 it('digests a body by its bytes, however they are divided', () => {

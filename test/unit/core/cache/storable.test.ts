@@ -364,7 +364,8 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     ['max-age=0, stale-while-revalidate=9', 'stored'],
     ['max-age=9', 'stored'],
     ['no-cache', 'cookie'],
-    ['public', 'stored'],
+    ['public', 'cookie'],
+    ['public, max-age=9', 'stored'],
   ])('with Cache-Control: %s gets the decision %s', (control, expected) => {
     expect(decisionFor('sid=1', [['cache-control', control]])).toBe(expected);
   });
@@ -380,9 +381,9 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     expect(decisionFor(cookie, [], parts)).toBe(expected);
   });
 
-  it('is stored if it varies by Cookie or the route opts in, unless it is private', () => {
+  it('is stored only if the route opts in, unless it is private', () => {
     const optedIn = { ...route, shareWithCookies: true };
-    expect(decisionFor('sid=1', [['vary', 'Cookie']])).toBe('stored');
+    expect(decisionFor('sid=1', [['vary', 'Cookie']])).toBe('cookie');
     expect(decisionFor('sid=1', [], [], optedIn)).toBe('stored');
     expect(decisionFor('sid=1', [['cache-control', 'private']], [], optedIn)).toBe('private');
   });

@@ -198,7 +198,10 @@ describe("a primary's verdicts", () => {
   });
 
   const sighted = (state: 'seen' | 'agreed' | 'refuted', at = START) =>
-    verdictOn(tracked, 'uncacheable', at, { sighting: { digest: 'a', state } });
+    verdictOn(tracked, 'uncacheable', at, {
+      sighting: { digest: 'a', state: state === 'refuted' ? 'seen' : state },
+      comparison: state === 'refuted' ? { refutedAt: at } : {},
+    });
 
   it('keep writes and room for private and refuted pages, however many URLs are seen with cookies', () => {
     const { rows, awake } = sleepyTable();

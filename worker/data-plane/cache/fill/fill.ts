@@ -38,7 +38,7 @@ import type { RequestContext } from '../../request/request-context.ts';
 import type { CacheForward, CacheResult, PartialEntry } from '../cache-result.ts';
 import { holdsLease, keepReporting, releaseLease, reportProgress } from '../coalescing/lease.ts';
 import { endFetch, knownVerdict, recordVerdict, shareResponse } from '../coalescing/outcome.ts';
-import { type BodyWatcher, sight } from '../coalescing/sighting.ts';
+import { type BodyWatcher, recordAgreedFill, sight } from '../coalescing/sighting.ts';
 import { keepCopyOfFill } from '../copies/memory-lookup.ts';
 import { exchangeOf } from '../exchange.ts';
 import type { PurgingFill } from '../shard/purge-keys.ts';
@@ -162,14 +162,15 @@ function planToFill(ctx: RequestContext, cached: CacheForward, origin: OriginRes
     return {
       type: 'none',
       reason,
-      watcher: sight(ctx, origin, () => abandonFill(ctx, cached, superseding, status)),
+      watcher: sight(ctx, cached, origin, () => abandonFill(ctx, cached, superseding, status)),
     };
   // Ranges wait for each other only for the head of a sliced file.
   const unshared = reason ?? (isPartialRequest(ctx) && !usesSlices ? 'range' : null);
   const { digest } = origin;
-  // The clients' agreement stays, so that it also serves the fill after a purge.
   const isAsAgreed = digest !== undefined && unshared === null;
-  const hasNews = holdsLease(ctx) && !isAsAgreed && recordResponse(ctx, exchange, unshared, known);
+  const hasNews = isAsAgreed
+    ? recordAgreedFill(ctx, origin)
+    : holdsLease(ctx) && recordResponse(ctx, exchange, unshared, known);
   if (decision.type === 'not-stored' || refusal !== null)
     return { type: 'none', reason, removal: abandonFill(ctx, cached, superseding, status) };
   const { variant, keepMs } = decision;

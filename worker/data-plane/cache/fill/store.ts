@@ -2,9 +2,7 @@
 // the client and, if the response may be cached, buffers it on the way and writes it to the shard. Also stores a stale
 // response again after a 304.
 
-import { digestOfStored, servesWithoutCookies } from '../../../../core/cache/coalescing/anonymous-fill.ts';
 import { varyNamesOf } from '../../../../core/cache/coalescing/flight-id.ts';
-import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { isSliced, type SlicedResponse } from '../../../../core/cache/storing/slices.ts';
 import { variantOf } from '../../../../core/cache/storing/storable.ts';
 import { idleLimitMs } from '../../../../core/limits/idle-limit.ts';
@@ -21,8 +19,7 @@ import type { Miss } from '../cache-result.ts';
 import { releaseLease } from '../coalescing/lease.ts';
 import { recordVerdict } from '../coalescing/outcome.ts';
 import { recipientOf } from '../coalescing/resume-body.ts';
-import { recordSighting } from '../coalescing/sighting.ts';
-import { exchangeOf } from '../exchange.ts';
+import { sightConfirmation } from '../coalescing/sighting.ts';
 import type { FromStale } from '../forward/from-stale.ts';
 import { type FillPlan, finishFill, planFill, planToStore, shareFill } from './fill.ts';
 import { updateByHead } from './head-update.ts';
@@ -120,13 +117,6 @@ function bodyFault(end: BodyEnd, lengthBytes: number | null): BodyFault | undefi
   return lengthBytes === null ? undefined : 'silent';
 }
 
-/** The 304 shows that this client gets the stored response, which is evidence that its cookies make no difference. */
-function recordUnsharedConfirmation(ctx: RequestContext, stored: StoredResponse, origin: OriginResult): void {
-  if (servesWithoutCookies({ ...exchangeOf(ctx, origin), response: stored }, ctx.route.cache))
-    recordSighting(ctx, digestOfStored(stored), stored.fields, origin);
-  else recordVerdict(ctx, 'uncacheable', { mayConcernOneClient: true });
-}
-
 const REVALIDATED = { expectedBytes: null, join: null, isStored: true } as const;
 
 /** Stores a response again after a 304 has revalidated it. True if it will be stored. */
@@ -138,7 +128,7 @@ export async function storeRevalidated(ctx: RequestContext, fromStale: FromStale
     // Otherwise the waiting requests would revalidate one after the other.
     if (lacksMemory) recordVerdict(ctx, 'failed');
     else if (keepMs === 0 && fromStale.origin?.response.status === 304)
-      recordUnsharedConfirmation(ctx, stored, fromStale.origin);
+      sightConfirmation(ctx, cached, stored, fromStale.origin);
     const isInDoubt = isWithdrawn && (cached.stale?.stored.freshUntilAt ?? Infinity) <= ctx.edge.now();
     await abandonFill(ctx, cached, isInDoubt ? 'unconfirmed' : 'unaffected');
     return false;

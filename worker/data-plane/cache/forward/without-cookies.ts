@@ -6,11 +6,13 @@ import {
   digestOfFile,
   digestOfStored,
   expectedDigest,
+  isInconclusive,
   servesWithoutCookies,
 } from '../../../../core/cache/coalescing/anonymous-fill.ts';
 import { fallbackOf } from '../../../../core/cache/fallback.ts';
 import { withoutUnkeyedCookies } from '../../../../core/cache/request-cookies.ts';
 import { identityOf } from '../../../../core/cache/request-identity.ts';
+import { hasOriginTtl } from '../../../../core/cache/sharing-rule.ts';
 import { fieldsToRevalidate, freshen } from '../../../../core/cache/storing/revalidation.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
 import { discard } from '../../../../runtime/discard.ts';
@@ -23,7 +25,7 @@ import type { OriginResponse } from '../../origin/origin-message.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import type { CacheForward, StaleEntry } from '../cache-result.ts';
 import { holdsLease } from '../coalescing/lease.ts';
-import { knownVerdict } from '../coalescing/outcome.ts';
+import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { BODY_MS_MAX } from '../coalescing/sighting.ts';
 import { exchangeOf } from '../exchange.ts';
 import { type FromStale, openStale } from './from-stale.ts';
@@ -40,7 +42,9 @@ export function digestToExpect(
   const { lease, part, stale, revalidates = stale?.stored } = cached;
   if (!ctx.route.cache.sessionCookies || lease === null || part !== null || !holdsLease(ctx))
     return undefined;
-  const expected = expectedDigest(knownVerdict(ctx), revalidates);
+  const verdicts = ctx.edge.urls.peek(cached.key)?.verdicts ?? [];
+  if (verdicts.length === 0 && revalidates === undefined) return undefined;
+  const expected = expectedDigest(verdicts, sharingRequestOf(ctx), revalidates, ctx.edge.now());
   if (
     expected === undefined ||
     ctx.fallbackNameOf(pool) !== null ||
@@ -76,6 +80,13 @@ export async function fetchWithoutCookies(
         : null;
     return renewed ?? giveUp(ctx, pool);
   }
+  const exchange = exchangeOf(ctx, outcome);
+  const isError = isInconclusive(exchange);
+  if (isError || !servesWithoutCookies(exchange, ctx.route.cache)) {
+    cancelBody(outcome.response, outcome.first);
+    outcome.done();
+    return giveUp(ctx, pool, isError ? null : '');
+  }
   const read = await withDigest(ctx, outcome);
   if (read?.digest === expected) {
     discard(stale?.body);
@@ -88,9 +99,9 @@ export async function fetchWithoutCookies(
 
 /**
  * The client's own response shows whether cookies make the difference, or the page has changed or fails for everybody
- * (sighting.ts). '' stands for no usable response.
+ * (sighting.ts). '' stands for a response that cannot be shared, and null for an error.
  */
-function giveUp(ctx: RequestContext, pool: RuntimePool, digest = ''): null {
+function giveUp(ctx: RequestContext, pool: RuntimePool, digest: string | null = null): null {
   ctx.anonymousDigest = digest;
   pool.state.extraWork.tryAcquire(ctx.edge.now());
   return null;
@@ -110,18 +121,18 @@ async function renew(
     ctx.route.cache,
   );
   if (freshened.type !== 'freshened' || freshened.keepMs === 0) return null;
+  if (!hasOriginTtl(freshened.stored, receivedAt, ctx.route.cache)) return null;
   const body = await openStale(ctx, stale, { keepMs: freshened.keepMs, reason: cached.reason });
   const stored = { ...freshened.stored, digest: digestOfStored(stale.stored) };
   return body && { type: 'from-stale', cached, stored, ...body, origin };
 }
 
-/** Returns null, and cancels the body, if the response cannot serve this client from the cache. */
+/** Returns null, and cancels the body, if the response has no digest. */
 async function withDigest(ctx: RequestContext, origin: OriginResult): Promise<OriginResult | null> {
   const { response, first } = origin;
-  const isUsable = servesWithoutCookies(exchangeOf(ctx, origin), ctx.route.cache);
   const ofFile = digestOfFile(response, response.bodyBytes);
-  if (isUsable && ofFile !== null) return { ...origin, digest: ofFile };
-  if (isUsable && response.status === 200) return readWhole(ctx, origin);
+  if (ofFile !== null) return { ...origin, digest: ofFile };
+  if (response.status === 200) return readWhole(ctx, origin);
   cancelBody(response, first);
   return null;
 }

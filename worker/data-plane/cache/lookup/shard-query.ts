@@ -1,7 +1,7 @@
 // Sends a request's lookups to its shard, and keeps what the replies bring: copies of hits, and the session's bookmark.
 import { expectedSelecting } from '../../../../core/cache/coalescing/flight-id.ts';
 import type { Position } from '../../../../core/cache/coalescing/local-fetch.ts';
-import { isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
+import { carrierOf, isUnshared } from '../../../../core/cache/coalescing/verdicts.ts';
 import { CONFIRM_LEVEL } from '../../../../core/cache/coalescing/wait.ts';
 import { isPartialRequest, withoutRange } from '../../../../core/cache/storing/range-fill.ts';
 import { fieldValue } from '../../../../core/http/fields.ts';
@@ -87,7 +87,8 @@ export class ShardQuery {
     if (url === undefined || (terms === undefined && !url.verdicts.some(isUnshared))) return options;
     const arriving = url.fetches(edge.now()).flatMap(({ response }) => response?.stored ?? []);
     const hint = arriving.length > 0 ? { selecting: expectedSelecting(arriving, fields) } : undefined;
-    return { ...options, ...terms, hint, verdict: knownVerdict(ctx), validatedAfter: this.validatedAfter };
+    const verdict = knownVerdict(ctx) ?? carrierOf(url.verdicts);
+    return { ...options, ...terms, hint, verdict, validatedAfter: this.validatedAfter };
   }
 
   /** Calls the shard, unless the request's speculative lookup already has the result. */

@@ -14,6 +14,7 @@ export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; rou
   if (policy === undefined) {
     const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds, maxSlicedBytes, sessionCookies } =
       route.cache;
+    const { statusTtlSeconds, shareWithCookies } = route.cache;
     const routedSince =
       snapshot.routedSince?.[snapshot.config.routes.indexOf(route)] ?? Number.MAX_SAFE_INTEGER;
     const legacy = legacyRulesOf(route, routedSince);
@@ -22,6 +23,8 @@ export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; rou
       staleWhileRevalidateSeconds,
       maxTtlSeconds,
       legacy,
+      ...(Object.keys(statusTtlSeconds).length > 0 && { statusTtlSeconds }),
+      ...(shareWithCookies && { shareWithCookies }),
       ...(sessionCookies && { sessionCookies }),
       ...(maxSlicedBytes > 0 && { maxSlicedBytes }),
     };
