@@ -9,6 +9,7 @@ import { withFallback } from '../fallback.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
+import { hasTtl, staleUseMs } from '../stale-windows.ts';
 import { STATUSES_OF_THE_REQUEST } from '../statuses.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING } from '../variants.ts';
@@ -73,6 +74,17 @@ export function decideSuperseding(
   return stored.mayBePersonal === false && REASONS_OF_THE_CLIENT.has(storable.reason)
     ? 'unaffected'
     : 'unconfirmed';
+}
+
+/**
+ * False if the response was fetched for one user, and every request revalidates it. It cannot outlive its page, and the
+ * confirmation would repeat a GET that may have an effect.
+ */
+export function needsConfirmation(stored: StoredResponse, policy: CachePolicy): boolean {
+  const { mayBePersonal, alwaysValidate, vary, keyParts } = stored;
+  const isPerCookie = [...vary, ...keyParts].some(([name, value]) => /^cookie(:|$)/.test(name) && value);
+  if (!mayBePersonal && !isPerCookie) return true;
+  return !alwaysValidate && (hasTtl(stored) || staleUseMs(stored, policy) > 0);
 }
 
 /**

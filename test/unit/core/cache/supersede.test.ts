@@ -7,6 +7,7 @@ import {
   confirmsWithdrawal,
   decideStorableOver,
   decideSuperseding,
+  needsConfirmation,
   siblingOf,
 } from '../../../../core/cache/storing/supersede.ts';
 import type { Fields } from '../../../../core/http/fields.ts';
@@ -43,6 +44,34 @@ function effectOn(stored: StoredResponse, exchange: Exchange, isSibling = false,
   const cached = { stored, isSibling };
   return decideSuperseding(cached, exchange, decideStorableOver(cached, exchange, policy), policy);
 }
+
+describe('needsConfirmation', () => {
+  it.each<[string, string, Exchange['request'], Fields, boolean]>([
+    ['public, max-age=0', 'accept', WITH_COOKIE, [], false],
+    ['public, max-age=60', 'accept', WITH_COOKIE, [], true],
+    ['max-age=0', 'cookie', WITH_COOKIE, [], false],
+    ['max-age=0', 'accept', WITH_COOKIE, [['cookie:_ga', '1']], false],
+    ['max-age=60, no-cache', 'cookie', WITH_COOKIE, [], false],
+    ['max-age=60, must-revalidate', 'cookie', WITH_COOKIE, [], true],
+    ['max-age=0, stale-if-error=60', 'cookie', WITH_COOKIE, [], true],
+    [
+      'max-age=0',
+      'cookie',
+      GET,
+      [
+        ['x-cookie', '1'],
+        ['cookie-consent', '1'],
+      ],
+      true,
+    ],
+  ])(
+    'for %s that varies by %s, fetched by %j with the key %j, is %s',
+    (control, vary, request, key, isNeeded) => {
+      const fields = Object.entries({ 'cache-control': control, vary, etag: '"1"' });
+      expect(needsConfirmation(storedOf(exchangeOf(request, 200, fields, key)), POLICY)).toBe(isNeeded);
+    },
+  );
+});
 
 describe('decideSuperseding', () => {
   it.each<[string, Exchange['request'], number, Fields, string]>([

@@ -8,6 +8,7 @@ import { variantOf } from '../../../../core/cache/storing/storable.ts';
 import {
   type Cached,
   confirmsWithdrawal,
+  needsConfirmation,
   type Superseding,
 } from '../../../../core/cache/storing/supersede.ts';
 import { fieldValue } from '../../../../core/http/fields.ts';
@@ -47,6 +48,7 @@ export function abandonFill(
   if (!isReplaced || cached.hasFreshVariant)
     releaseLease(ctx, { key: cached.key, lease: cached.lease ?? cached.crawlToken ?? null });
   if (stored === undefined || superseding === 'unaffected') return undefined;
+  if (!isReplaced && !needsConfirmation(stored, ctx.route.cache)) return undefined;
   // Of requests that go in parallel, the one with the lease confirms.
   if (!isReplaced && cached.reason === 'fetch-under-way') return undefined;
   // The requests of this isolate need not wait for the confirmation.
