@@ -9,11 +9,11 @@ export const ISOLATE_LAYOUTS = ['one', 'one', 'two', 'two', 'many', 'brief'] as 
 const CENTERS = LAYOUTS.find(({ name }) => name === 'world')?.centers as readonly number[];
 const BRIEF_REQUESTS = 5;
 
-export function distribute(
+export function distribute<A extends Pick<Arrival, 'client'>>(
   chance: Chance,
   layout: (typeof ISOLATE_LAYOUTS)[number],
-  arrivals: readonly Arrival[],
-): Pick<Site, 'centers' | 'visits'> {
+  arrivals: readonly A[],
+): Pick<Site, 'centers'> & { readonly visits: readonly (A & { readonly isolate: number })[] } {
   if (layout === 'one' || layout === 'two') {
     const count = layout === 'one' ? 1 : 2;
     return {

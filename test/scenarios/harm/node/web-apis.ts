@@ -1,5 +1,5 @@
 // Gives this thread the extensions of workerd that a request needs, and makes its Web APIs take no real time.
-import { createCipheriv, createDecipheriv, createHmac, hash } from 'node:crypto';
+import { createCipheriv, createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto';
 
 type Bytes = ArrayBuffer | Uint8Array;
 
@@ -11,6 +11,11 @@ const TAG_BYTES = 16;
 const SYNCHRONOUS_CRYPTO = {
   digest: async (algorithm: string, data: Bytes) => joined(hash(algorithm, viewOf(data), 'buffer')),
   importKey: async (_: 'raw', key: Bytes) => viewOf(key),
+  deriveBits: async (
+    { salt, iterations }: { salt: Uint8Array; iterations: number },
+    key: Uint8Array,
+    bits: number,
+  ) => joined(pbkdf2Sync(key, salt, iterations, bits / 8, 'sha256')),
   sign: async (_: 'HMAC', key: Uint8Array, data: Bytes) =>
     joined(createHmac('sha256', key).update(viewOf(data)).digest()),
   async encrypt({ iv }: { iv: Uint8Array }, key: Uint8Array, data: Bytes) {

@@ -1,0 +1,115 @@
+// Judges a shop's history by three rules. It follows the manual, and imports nothing from the product.
+import { type Route, routesOf } from './model/config.ts';
+import type { Answer, Fetch, History, Page, Pairs, Shop, Visit } from './model/shop.ts';
+
+/** A visit, with all that came of it. */
+interface Exchange extends Visit, Omit<Answer, 'route' | 'source'> {
+  readonly route: Route;
+  readonly fetches: readonly Fetch[];
+  readonly source: Fetch | undefined;
+}
+
+/** `all` are the exchanges of the same URL. */
+type Rule = (exchange: Exchange, shop: Shop, all: readonly Exchange[]) => boolean;
+
+/** Each returns true if it is violated. */
+const RULES = {
+  'shared-without-ttl'(exchange, shop) {
+    const { route, fetches, endedMs } = exchange;
+    const source = foreignSourceOf(exchange, shop);
+    if (!source || statesTtl(source.headers) || setsTtl(route, source)) return false;
+    return !fetches.some((fetch) => fetch.endedMs <= endedMs && confirms(fetch, source));
+  },
+
+  'shared-despite-cookies'(exchange, shop) {
+    const source = foreignSourceOf(exchange, shop);
+    if (!source || !exchange.route.cache?.sessionCookies) return false;
+    if (isKeyedByCookies(exchange, source)) return false;
+    return Object.keys(source.cookies).length > 0 && !says(source.headers, /public|s-maxage=[1-9]/);
+  },
+
+  'not-forwarded-once'(exchange, shop, all) {
+    const { page, route, fetches, cookies, endedMs } = exchange;
+    if (statesTtl((shop.pages[page] as Page).headers) || isRefused(exchange)) return false;
+    if (all.some((other) => other.atMs <= endedMs && isWithoutCookies(other, shop))) return false;
+    const earlier = all.flatMap((other) =>
+      other !== exchange && other.atMs <= endedMs ? other.fetches : [],
+    );
+    if (earlier.some((fetch) => setsTtl(route, fetch) && isKeyedByCookies(exchange, fetch))) return false;
+    return (
+      fetches.length !== 1 ||
+      Object.values(shop.cookieNames).some((name) => fetches[0]?.cookies[name] !== cookies[name])
+    );
+  },
+} satisfies Record<string, Rule>;
+
+/** The shop itself never responds with 404. */
+const NO_ROUTE: Route = { respond: {} };
+
+export interface Violation {
+  readonly rule: string;
+  readonly visit: number;
+}
+
+export function judge(shop: Shop, { answers, fetches }: History): Violation[] {
+  const routes = routesOf(shop.config);
+  const exchanges = shop.visits.map((visit, index): Exchange => {
+    const answer = answers[index];
+    const route = answer?.status === 404 ? NO_ROUTE : routes.find(({ id }) => id === answer?.route);
+    if (!answer || !route)
+      throw new Error(`No route has responded to visit ${index}: ${JSON.stringify(answer)}`);
+    const own = fetches.filter((fetch) => fetch.visit === index);
+    return { ...visit, ...answer, route, fetches: own, source: fetches[answer.source ?? -1] };
+  });
+  return exchanges.flatMap((exchange, visit) => {
+    const all = exchanges.filter(({ page }) => page === exchange.page);
+    return Object.entries(RULES).flatMap(([rule, isViolated]) =>
+      isViolated(exchange, shop, all) ? [{ rule, visit }] : [],
+    );
+  });
+}
+
+const foreignSourceOf = ({ source, client }: Exchange, { visits }: Shop): Fetch | undefined =>
+  source && visits[source.visit]?.client !== client ? source : undefined;
+
+const says = (headers: Pairs, directive: RegExp): boolean => directive.test(headers['cache-control'] ?? '');
+
+/** The shop's `Expires` is never in the future. */
+const statesTtl = (headers: Pairs): boolean => says(headers, /max-?age=[1-9]/);
+
+function setsTtl({ cache }: Route, { status, headers }: Fetch): boolean {
+  if (!cache?.enabled || says(headers, /private|no-store|no-cache/)) return false;
+  if (status !== 200 && !says(headers, /public/)) return false;
+  if (says(headers, /max-?age/) || 'expires' in headers) return Boolean(cache.minTtlSeconds);
+  return Boolean(cache.defaultTtlSeconds) || (cache.heuristics !== false && 'last-modified' in headers);
+}
+
+const confirms = ({ status, headers }: Fetch, source: Fetch): boolean =>
+  status === 304 && ['etag', 'last-modified'].every((name) => headers[name] === source.headers[name]);
+
+/** The route itself has responded, as it is configured to. */
+const isRefused = ({ route, status, source }: Exchange): boolean =>
+  !source && Boolean(route.respond ?? { 403: route.allow, 429: route.rateLimit }[status]);
+
+const isListed = (patterns: readonly string[] | null | undefined, name: string): boolean =>
+  (patterns ?? []).some((pattern) =>
+    new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '.*')}$`).test(name),
+  );
+
+/** The operator or the origin has allowed one response for each combination of cookies, and the client has those of `source`. */
+function isKeyedByCookies({ cookies, route }: Exchange, { cookies: fetched, headers }: Fetch): boolean {
+  const varies = headers.vary === 'Cookie' && statesTtl(headers);
+  const isKeyed = (name: string) => varies || isListed(route.cache?.key?.cookies, name);
+  const pairs = Object.entries(fetched);
+  return pairs.length > 0 && pairs.every(([name, value]) => isKeyed(name) && cookies[name] === value);
+}
+
+/** A route may remove all cookies on purpose, but a list of other people's cookies must not catch the shop's. */
+function isWithoutCookies({ cookies, route: { request = {} } }: Exchange, { cookieNames }: Shop): boolean {
+  const { removeHeaders, removeCookies, keepCookies } = request;
+  const isRemoved = (name: string) =>
+    keepCookies
+      ? !isListed(keepCookies, name)
+      : isListed(removeCookies, name) && !Object.values(cookieNames).includes(name);
+  return isListed(removeHeaders, 'Cookie') || Object.keys(cookies).every(isRemoved);
+}
