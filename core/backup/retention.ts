@@ -101,6 +101,8 @@ export const RESTORE_PURGE = 'roundel-restore-';
 
 /** Without a limit, keys that come and go would hold every backup. */
 const LOSS_FILES_MAX = 10;
+/** Any flush may be the mistake, so this only keeps the Directory's record within the size of a row. */
+const FLUSH_FILES_MAX = 100;
 const FLUSHES_MAX = 256;
 /** Further namespaces of one loss share an entry, which a restore by namespace does not end. */
 const NAMESPACES_MAX = 20;
@@ -186,28 +188,18 @@ function holdFlushed(state: Retention, flushes = state.flushes ?? []): Retention
           { ...loss, file: last.file, ...(content && { content }) },
         ];
   });
-  return { ...state, losses: bounded(withoutRoutine(distinct([...losses, ...found]))) };
+  return { ...state, losses: bounded(distinct([...losses, ...found])) };
 }
 
 const byNamespace = (counts: readonly KeyCount[] = []) =>
   new Map(counts.map(([namespace, keys, content]) => [namespace, { keys, content }]));
-
-/** Of the files that a namespace's flushes hold, it keeps the first, the one with the most data, and the latest. */
-function withoutRoutine(losses: readonly LossHold[]): LossHold[] {
-  return losses.filter((loss) => {
-    if (!loss.content) return true;
-    const series = losses.filter(({ namespace, content }) => content && namespace === loss.namespace);
-    const [largest] = series.toSorted((a, b) => (b.content?.[1] ?? 0) - (a.content?.[1] ?? 0));
-    return [series[0], largest, series.at(-1)].includes(loss);
-  });
-}
 
 /** The last entry for a file and namespace counts. */
 const distinct = (losses: readonly LossHold[]): LossHold[] => [
   ...new Map(losses.map((loss) => [`${loss.file} ${loss.namespace}`, loss])).values(),
 ];
 
-/** Flushes and other losses each have the limit of files, so that a routine of one kind cannot displace the other. */
+/** Flushes and other losses each have a limit of files, so that a routine of one kind cannot displace the other. */
 function bounded(losses: readonly LossHold[]): LossHold[] {
   const largestFirst = losses.toSorted((a, b) => b.lost - a.lost);
   const files = [true, false].flatMap((isFlush) => {
@@ -217,7 +209,10 @@ function bounded(losses: readonly LossHold[]): LossHold[] {
       (loss) => loss === ofKind.find(({ namespace }) => namespace === loss.namespace),
     );
     const latest = isFlush ? losses.filter((loss) => ofKind.includes(loss)).slice(-1) : [];
-    return [...new Set([...latest, ...largest, ...ofKind].map(({ file }) => file))].slice(0, LOSS_FILES_MAX);
+    return [...new Set([...latest, ...largest, ...ofKind].map(({ file }) => file))].slice(
+      0,
+      isFlush ? FLUSH_FILES_MAX : LOSS_FILES_MAX,
+    );
   });
   return [...new Set(losses.map(({ file }) => file))].flatMap((file) => {
     if (!files.includes(file)) return [];

@@ -326,21 +326,21 @@ describe('a flush', () => {
   it("is not displaced by another namespace's routine of larger flushes", () => {
     const { deployment, backUp, flush, good } = shop();
     flush();
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < 120; i++) {
       const { file } = backUp({ keys: [['cache', 999]] });
       deployment.send({ type: 'flush', namespaces: ['cache'], at: i });
       expect(deployment.held()).toEqual(expect.arrayContaining([good.file, file]));
     }
-    expect(deployment.held()).toHaveLength(10);
+    expect(deployment.held()).toHaveLength(100);
   });
 
-  it('holds at most ten files, which other losses do not displace', () => {
+  it('holds at most a hundred files, which other losses do not displace', () => {
     const { deployment, backUp, flush, good } = shop();
-    for (let i = 0; i < 30; i++) {
+    for (let i = 0; i < 120; i++) {
       flush();
       backUp({ loss: { file: backUp().file, namespaces: [{ namespace: 'jobs', keys: 9, lost: 9 }] } });
     }
-    expect(deployment.held()).toHaveLength(20);
+    expect(deployment.held()).toHaveLength(110);
     expect(deployment.held()).toContain(good.file);
   });
 });

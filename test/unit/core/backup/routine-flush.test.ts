@@ -55,10 +55,13 @@ it.each<[string, ExportLine[], ExportLine[], boolean]>([
   expect(afterBackups([before, after])).toEqual({ held: isHeld ? ['0'] : [], warnings: Number(isHeld) });
 });
 
-it('keeps real losses among routine flushes, with one warning for each namespace', () => {
-  const backups = Array.from({ length: 30 }, (_, i) => [entry('a', `${i + 10}`), entry('b')]);
-  expect(afterBackups(backups)).toEqual({ held: ['0', '28'], warnings: 1 });
-  backups[5] = [entry('orders', 'v'.repeat(1_000))];
+it('holds each data set once, whatever is flushed later, with one warning for each namespace', () => {
+  const backups = Array.from({ length: 30 }, () => [entry('a'), entry('b')]);
+  expect(afterBackups(backups)).toEqual({ held: [], warnings: 0 });
+  backups[0] = [entry('test', 'v'.repeat(1_000))];
+  backups[5] = [entry('orders')];
+  backups[7] = [entry('later')];
   backups[9]?.push(entry('user', 'v', 'other'));
-  expect(afterBackups(backups)).toEqual({ held: ['0', '5', '9', '28'], warnings: 2 });
+  expect(afterBackups(backups)).toEqual({ held: ['0', '5', '7', '9'], warnings: 2 });
+  expect(afterBackups(backups.map((_, i) => [entry('a', `${i}`)])).held).toHaveLength(29);
 });
