@@ -23,7 +23,7 @@ import { ResizeDriver } from './resharding/resize-driver.ts';
 import type { EnvWith } from './shared/other-objects.ts';
 import { PrimaryClient } from './shared/primary-client.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
-import { refuseOnStateCopy } from './shared/state-copy.ts';
+import { isStateCopy, refuseOnStateCopy } from './shared/state-copy.ts';
 
 type PurgeCoordinatorEnv = EnvWith<'PURGE_COORDINATOR'> & PurgesEnv & BackupEnv;
 
@@ -62,7 +62,8 @@ export class PurgeCoordinator
   }
 
   override async alarm(): Promise<void> {
-    return this.#role().alarm();
+    // A copy has no shards to work on, and must not touch the files of the backups.
+    if (!isStateCopy(this.env)) await this.#role().alarm();
   }
 
   async purge(request: PurgeRequest): Promise<PurgeReply> {

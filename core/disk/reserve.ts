@@ -8,7 +8,7 @@ interface DiskSpace {
 
 const MIB = 1024 * 1024;
 const RESERVE_RATIO = 0.05;
-/** A dozen write-ahead logs. A disk that is too small for that reserves a third of itself. */
+/** A dozen write-ahead logs. Where that is too much, a third of the usable space is reserved. */
 const RESERVE_BYTES_MIN = 48 * MIB;
 const RESERVE_BYTES_MAX = 256 * MIB;
 
@@ -18,9 +18,13 @@ export const WAL_BYTES = 4 * MIB;
 /** A cache evicts beyond this share of the space that is open to it, so that others can grow without emptying it. */
 export const CACHE_SHARE = 3 / 4;
 
-export function diskSpaceOf(freeBytes: number, totalBytes: number): DiskSpace {
-  const least = Math.min(RESERVE_BYTES_MIN, totalBytes / 3);
-  const reserved = Math.min(Math.max(RESERVE_RATIO * totalBytes, least), RESERVE_BYTES_MAX);
+/** With this much usable space, more makes no difference to the reserve. */
+export const AMPLE_BYTES = RESERVE_BYTES_MAX / RESERVE_RATIO;
+
+/** `usableBytes`: the free space and Roundel's own files. What other programs have taken does not count. */
+export function diskSpaceOf(freeBytes: number, usableBytes: number): DiskSpace {
+  const least = Math.min(RESERVE_BYTES_MIN, usableBytes / 3);
+  const reserved = Math.min(Math.max(RESERVE_RATIO * usableBytes, least), RESERVE_BYTES_MAX);
   return { freeBytes, reservedBytes: Math.round(reserved) };
 }
 

@@ -7,6 +7,7 @@ import { isForClients, isRejectedAsMoved } from './apply/apply-handover.ts';
 import { leavesStamp } from './apply/apply-purge.ts';
 import { handleHandoverRequest } from './handover/requests.ts';
 import { knownWrite } from './primary/known-writes.ts';
+import { evictForDisk } from './primary/maintenance.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
 import { isPaused, pauseWrites } from './primary/write-throttle.ts';
@@ -54,13 +55,15 @@ interface Call {
    * Once set, later commands are refused too: a small one would overtake a large one of its key, which is sent again.
    */
   isQueueFull: boolean;
+  /** The same for a command that is sent again after keys have been evicted for it. */
+  awaitsEviction: boolean;
 }
 
 /** Commands are queued, and those that arrive together share an entry if they fit. O(commands) and their reads. */
 export function handleClients(step: Step, clients: readonly Client[]): void {
   const { primary } = step.state;
   const reason = notReadyReason(step.state);
-  const call: Call = { isQueueFull: false };
+  const call: Call = { isQueueFull: false, awaitsEviction: false };
   wake(step);
   if (primary !== null) checkDisk(step, primary, clients);
   for (const { id, request } of clients) {
@@ -226,9 +229,11 @@ function handleCommand(
     reply(step, id, { type: 'not-ready', reason: 'storage-full' });
     return;
   }
-  if (primary.lacksDisk && addsKeyData(step, command)) {
+  if (call.awaitsEviction || (primary.lackingDiskBytes > 0 && addsKeyData(step, command))) {
+    call.awaitsEviction ||= evictForDisk(step, primary);
     // A primary that still recovers may not know yet that it has executed this request.
-    reply(step, id, { type: 'not-ready', reason: isNormal(state) ? 'disk-full' : 'recovering' });
+    const isFinal = isNormal(state) && !call.awaitsEviction;
+    reply(step, id, { type: 'not-ready', reason: isFinal ? 'disk-full' : 'recovering' });
     return;
   }
   if (!chunksOf(command).every((hash) => holdsChunk(step, hash))) {
@@ -242,7 +247,8 @@ function handleCommand(
     return;
   }
   if (command.type === 'fill' && !admitFill(step, primary, command)) item.command = asRefused(command);
-  if (command.type === 'fill' && primary.lacksDisk) item.command = { ...asRefused(command), value: NO_VALUE };
+  if (command.type === 'fill' && primary.lackingDiskBytes > 0)
+    item.command = { ...asRefused(command), value: NO_VALUE };
   enqueue(primary, { item, bytes, clients: [id] });
 }
 
@@ -280,8 +286,8 @@ function handleStage(
     reply(step, id, { type: 'too-large', bytes: bytes.byteLength, bytesMax: chunkBytesMax });
     return;
   }
-  if (primary.lacksDisk) {
-    reply(step, id, { type: 'not-ready', reason: 'disk-full' });
+  if (primary.lackingDiskBytes > 0) {
+    reply(step, id, { type: 'not-ready', reason: evictForDisk(step, primary) ? 'recovering' : 'disk-full' });
     return;
   }
   storeChunk(step, hash, bytes);

@@ -35,7 +35,11 @@ export function checkShards(inputs: StatusInputs, commands: Commands): ShardsRep
     shard,
     finding: checkShard(shard, inputs, commands),
   }));
-  const working = checked.filter(({ finding }) => finding === null || finding.isWorking).length;
+  // A temporary copy of the state has no replicas, which would pass for shards that are not in use yet.
+  const isOnCopy = 'ROUNDEL_STATE_COPY' in (inputs.env ?? {});
+  const working = isOnCopy
+    ? 0
+    : checked.filter(({ finding }) => finding === null || finding.isWorking).length;
   const problems = checked.flatMap(({ shard, finding }) => {
     if (finding === null) return [];
     const { isWorking: _, ...problem } = finding;

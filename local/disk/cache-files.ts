@@ -28,7 +28,10 @@ const RESET_DUE = 'emptied-';
 /** A predecessor can leave such a file until it has retired, so one look at the start is not enough. */
 const LIST_INTERVAL_MS = 60_000;
 
-export const bytesOf = ({ files }: StoredGroup): number => files.reduce((sum, file) => sum + sizeOf(file), 0);
+export const sizeWithLog = (file: string): number => sizeOf(file) + sizeOf(`${file}-wal`);
+
+export const bytesOf = ({ files }: StoredGroup): number =>
+  files.reduce((sum, file) => sum + sizeWithLog(file), 0);
 
 export class CacheFiles {
   readonly #state: Pick<StateFolder, 'path' | 'objectsFolder'>;

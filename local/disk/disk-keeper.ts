@@ -1,22 +1,24 @@
-// Grants the space of the state's disk to those who write there (core/disk/reserve.ts). When space runs out, it takes it
+// Grants the space of the state's disk to those who write there (core/disk/reserve.ts). When a write lacks space, it takes that
 // back from the cache: first slices, then whole cache shards, the largest first.
 
 import { join } from 'node:path';
+import { BACKUP_FILE } from '../../core/backup/backup-files.ts';
 import { replicaBytesMax } from '../../core/disk/reserve.ts';
 import {
   isSameDisk,
   lacksRoomToStart,
   type MeasuredDisk,
   measureDisk,
+  START_BYTES,
   sizeOf,
-  spareOn,
 } from '../support/measure-disk.ts';
 import { oneAtATime } from '../support/one-at-a-time.ts';
 import { sentenceOf } from '../support/start-error.ts';
+import { bytesOn, UsableDisk } from '../support/usable-disk.ts';
 import { fileOfId } from '../workerd/object-files.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
-import { bytesOf, CacheFiles, type StoredGroup } from './cache-files.ts';
+import { bytesOf, CacheFiles, type StoredGroup, sizeWithLog } from './cache-files.ts';
 
 /** A shard whose files are all smaller is not worth emptying. */
 const EMPTIED_BYTES_MIN = 1024 * 1024;
@@ -25,6 +27,7 @@ const SLACK_BYTES = 1024 * 1024;
 const GROUPS_TTL_MS = 60_000;
 
 export class DiskKeeper {
+  readonly disk: UsableDisk;
   readonly #state: StateFolder;
   readonly #notify: (line: string) => void;
   #edge: { readonly cache: CacheFiles; readonly slices: ServedEdge['slices'] } | null = null;
@@ -34,7 +37,14 @@ export class DiskKeeper {
   /** Otherwise two callers would each free the same shortfall. */
   readonly #inTurn = oneAtATime();
 
-  constructor(state: StateFolder, notify: (line: string) => void) {
+  constructor(state: StateFolder, notify: (line: string) => void, backupsFolder: string | null = null) {
+    this.disk = new UsableDisk(
+      state.path,
+      async () =>
+        (await bytesOn(state.path, state.objectsFolder)) +
+        (backupsFolder === null ? 0 : await bytesOn(state.path, backupsFolder, BACKUP_FILE)) +
+        (await this.#slicesBytes()),
+    );
     this.#state = state;
     this.#notify = notify;
   }
@@ -46,10 +56,9 @@ export class DiskKeeper {
 
   /** The cache gives way, so its space counts as free. */
   async measureWithoutCache(): Promise<MeasuredDisk> {
-    const shards = (await this.#filledCaches()).reduce((sum, group) => sum + bytesOf(group), 0);
-    const slices = (await this.#slicesOnDisk())?.storedBytes() ?? 0;
-    const disk = await measureDisk(this.#state.path);
-    return { ...disk, freeBytes: disk.freeBytes + shards + slices };
+    const cacheBytes = await this.#cacheBytes();
+    const disk = await this.disk.measure();
+    return { ...disk, freeBytes: disk.freeBytes + cacheBytes };
   }
 
   /** The size to which a replica's database may grow. `wanted` is the size that its next write needs. */
@@ -68,7 +77,9 @@ export class DiskKeeper {
       walBytes: sizeOf(`${file}-wal`),
       sharers: Math.max(replicas, ofKind.length),
     };
-    return Math.max(replicaBytesMax(await spareOn(this.#state.path), replica), fits ? wanted : 0);
+    // A write takes whole pages, and so a little more than it has asked for.
+    const granted = fits ? wanted + SLACK_BYTES / replicas : 0;
+    return Math.max(replicaBytesMax(await this.disk.spareBytes(), replica), granted);
   }
 
   /** Whether these bytes can be written to the folder without touching the reserve of the state's disk. */
@@ -78,22 +89,30 @@ export class DiskKeeper {
 
   /** Resolves with whether that much is free beyond the reserve. Never rejects. */
   async makeRoom(bytes: number): Promise<boolean> {
-    const lacking = async () => bytes - (await spareOn(this.#state.path));
+    const lacking = async () => bytes - (await this.disk.spareBytes());
     if ((await lacking()) + SLACK_BYTES <= 0) return true;
-    await this.#free(async () => {
+    // A write that is refused anyway must not cost the cache.
+    if ((await this.#cacheBytes()) >= (await lacking())) await this.#shrinkCache(lacking);
+    return (await lacking()) <= 0;
+  }
+
+  /** For what may use the reserve, in case another program has taken that. Never rejects. */
+  async makeRoomIfFull(): Promise<void> {
+    const lacking = async () => {
+      const disk = await measureDisk(this.#state.path).catch(() => null);
+      return disk?.totalBytes ? START_BYTES - disk.freeBytes : -Infinity;
+    };
+    if ((await lacking()) > 0) await this.#shrinkCache(lacking);
+  }
+
+  #shrinkCache(lacking: () => Promise<number>): Promise<void> {
+    return this.#free(async () => {
       await (await this.#slicesOnDisk())?.free((await lacking()) + SLACK_BYTES);
       for (const group of await this.#filledCaches()) {
         if ((await lacking()) + SLACK_BYTES <= 0) break;
         await this.#empty(group, await lacksRoomToStart(this.#state.path));
       }
     });
-    return (await lacking()) <= 0;
-  }
-
-  /** Call it regularly, since telemetry and other programs do not ask. Never rejects. */
-  async keepReserve(): Promise<void> {
-    await this.makeRoom(0);
-    await this.finishResets();
   }
 
   /** Resets the cache shards whose files were deleted on a full disk. Never rejects. */
@@ -116,8 +135,19 @@ export class DiskKeeper {
 
   async #filledCaches(): Promise<StoredGroup[]> {
     return (await this.#knownGroups())
-      .filter(({ isCache, files }) => isCache && files.some((file) => sizeOf(file) > EMPTIED_BYTES_MIN))
+      .filter(({ isCache, files }) => isCache && files.some((file) => sizeWithLog(file) > EMPTIED_BYTES_MIN))
       .sort((a, b) => bytesOf(b) - bytesOf(a));
+  }
+
+  async #cacheBytes(): Promise<number> {
+    return (await this.#filledCaches()).reduce(
+      (sum, group) => sum + bytesOf(group),
+      await this.#slicesBytes(),
+    );
+  }
+
+  async #slicesBytes(): Promise<number> {
+    return (await this.#slicesOnDisk())?.storedBytes() ?? 0;
   }
 
   /** Slices may have a volume of their own. */

@@ -1,16 +1,11 @@
-// Checks the state's disk every second. It has the cache give way, and reports what is left after that as events: a disk
-// that is down to its reserve, one that is full, and a state that may not be written.
+// Checks the state's disk every second. It reports as events a disk that is down to its reserve even without the
+// cache, one that is full, and a state that may not be written.
 import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
-import {
-  isDiskFull,
-  lacksRoomToStart,
-  type MeasuredDisk,
-  measureDisk,
-  tryWriting,
-} from '../support/measure-disk.ts';
+import { isDiskFull, lacksRoomToStart, type MeasuredDisk, tryWriting } from '../support/measure-disk.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
+import { FullDiskAlert } from './full-disk-alert.ts';
 import { findUnwritable } from './unwritable.ts';
 
 const PROBE_BYTES = 64 * 1024;
@@ -22,7 +17,7 @@ const PERMISSION_ROUNDS = 5;
 export interface MonitorOptions {
   readonly state: StateFolder;
   readonly keeper: DiskKeeper;
-  readonly events: Pick<EventPoster, 'post'>;
+  readonly events: EventPoster;
   readonly notify: (line: string) => void;
   readonly wait: () => Promise<void>;
 }
@@ -31,6 +26,8 @@ export interface MonitorOptions {
 export async function monitorDisk({ state, keeper, events, notify, wait }: MonitorOptions): Promise<never> {
   const { path } = state;
   let [wasFull, wasLow, wasUnwritable]: (boolean | undefined)[] = [];
+  const alert = new FullDiskAlert(path, events);
+  if (await alert.resume()) wasFull = true;
   for (let round = 0; ; round++, await wait()) {
     if (round % PERMISSION_ROUNDS === 0 || wasUnwritable) {
       const found = await findUnwritable(state);
@@ -41,7 +38,7 @@ export async function monitorDisk({ state, keeper, events, notify, wait }: Monit
       if (!found && wasUnwritable !== false) events.post('state-writable', 'state', { path });
       wasUnwritable = found !== null;
     }
-    const disk = await measureDisk(path).catch(() => null);
+    const disk = await keeper.disk.measure().catch(() => null);
     if (disk === null) continue;
     const { freeBytes } = disk;
     // A recovery takes far more than the probe, so that the state does not flap.
@@ -50,11 +47,11 @@ export async function monitorDisk({ state, keeper, events, notify, wait }: Monit
       : isDiskFull(await tryWriting(path, PROBE_BYTES));
     if (isFull && !wasFull) {
       notify(`no space left for the state directory ${path}; writes fail until some is freed`);
-      events.post('disk-full', 'state', { path, freeBytes });
+      await alert.begin(freeBytes);
     }
-    if (!isFull && wasFull !== false) events.post('disk-recovered', 'state', { path });
+    if (!isFull && wasFull !== false) await alert.end();
     wasFull = isFull;
-    if (!wasUnwritable) await keeper.keepReserve();
+    if (!wasUnwritable) await keeper.finishResets();
     if (isFull) continue;
     const limit: number = wasLow ? LOW.until : LOW.from;
     const isLow: boolean =

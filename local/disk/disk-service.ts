@@ -1,5 +1,6 @@
 // The service by which the Worker learns about the state's disk, which workerd cannot measure: the free space for a resize
 // (durable-objects/directory/host-disk.ts), and a replica's limit (durable-objects/shard-replica/replication/disk-allowance.ts).
+// At `/room`, the Worker asks for space on a full disk (worker/isolate/disk-room.ts).
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import type { MeasuredDisk } from '../support/measure-disk.ts';
 import { sentenceOf } from '../support/start-error.ts';
@@ -10,9 +11,13 @@ const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)$/;
 /** Without `keeper`, replicas have no limit. */
 export const serveDiskSpace = (
   measure: () => Promise<MeasuredDisk>,
-  keeper?: Pick<DiskKeeper, 'allowance'>,
+  keeper?: Pick<DiskKeeper, 'allowance' | 'makeRoomIfFull'>,
 ): Promise<LoopbackService> =>
   serveOnLoopback(async ({ url = '' }, response) => {
+    if (url === '/room') {
+      await keeper?.makeRoomIfFull();
+      return void response.writeHead(204).end();
+    }
     const [, id, replicas, wanted] = REPLICA.exec(url) ?? [];
     try {
       const body =

@@ -3,7 +3,9 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { FullDiskAlert } from '../disk/full-disk-alert.ts';
 import { isSameDisk, lacksRoomToStart } from '../support/measure-disk.ts';
+import { BACKUP_DRIVER_FILE } from '../workerd/object-files.ts';
 import { copyState, type StateCopy } from '../workerd/state-copy.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
 import type { FirstProcess } from './restart/first-process.ts';
@@ -25,7 +27,8 @@ export async function copyIfFull(state: StateFolder): Promise<StateCopy | null> 
   notify(
     `no space left for the state directory ${path}; proxying without cache, keys and changes until some is freed`,
   );
-  return copyState(state);
+  // The status needs the backup schedule, but a start can do without it.
+  return copyState(state, [BACKUP_DRIVER_FILE]).catch(() => copyState(state));
 }
 
 /** Never rejects. */
@@ -35,12 +38,13 @@ export async function restartWhenFree(
   firstProcess: FirstProcess,
   { lifecycle }: StartContext,
 ): Promise<void> {
+  const alert = new FullDiskAlert(path, events);
+  if (!(await alert.resume())) await alert.begin(0);
   while (!lifecycle.isOver) {
-    events.post('disk-full', 'state', { path, freeBytes: 0 });
     await services.diskKeeper.dropCache();
     const hasSpace = !(await lacksRoomToStart(path, 2));
-    // Only this process knows of the alert that it has sent.
-    if (hasSpace) events.post('disk-recovered', 'state', { path });
+    // The successor ends the alert, so it must find the record.
+    if (hasSpace) await alert.begin(0);
     const problem = hasSpace ? await firstProcess.restart({}) : undefined;
     if (problem === null) return;
     if (problem) notify(`cannot return to the state directory: ${problem}`);

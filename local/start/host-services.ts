@@ -51,7 +51,7 @@ export async function startHostServices(
   // Early, since the first workerd waits for it.
   startGuard();
   undoAtExit.push(stopGuard);
-  const diskKeeper = new DiskKeeper(state, notify);
+  const diskKeeper = new DiskKeeper(state, notify, options.backups && resolve(folder, options.backups));
   const backups =
     options.backups === null
       ? null

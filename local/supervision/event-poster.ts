@@ -41,11 +41,12 @@ export class EventPoster {
     this.#recorder = target.processes.length - 1;
   }
 
-  post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}): void {
+  /** `since` is for one that an earlier run has seen. */
+  post(type: HostEvent['type'], subject: string, detail: HostEvent['detail'] = {}, since = Infinity): void {
     if (this.#storageFaults.has(`${type} ${subject}`)) return;
     this.#adjustToClock();
     const event = {
-      at: this.#nextTime(),
+      at: Math.min(since, this.#nextTime()),
       type,
       subject: subject.slice(-SUBJECT_MAX),
       detail: truncated(detail),

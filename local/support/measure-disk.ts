@@ -4,7 +4,6 @@ import { statSync } from 'node:fs';
 import { open, stat, statfs, unlink } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
 
 export interface MeasuredDisk {
   readonly freeBytes: number;
@@ -22,12 +21,6 @@ export async function measureDisk(path: string): Promise<MeasuredDisk> {
 
 /** 0 for a missing file. */
 export const sizeOf = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-
-/** The free space beyond the reserve. Infinity if it is unknown. */
-export async function spareOn(path: string): Promise<number> {
-  const disk = await measureDisk(path).catch(() => null);
-  return spareBytes(disk?.totalBytes ? diskSpaceOf(disk.freeBytes, disk.totalBytes) : undefined);
-}
 
 export const isSameDisk = (one: string, other: string): Promise<boolean> =>
   Promise.all([stat(one), stat(other)]).then(

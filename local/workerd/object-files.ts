@@ -25,6 +25,8 @@ const isRateCounter = (file: string): boolean =>
 /** The Directory and its witnesses. */
 export const RECORD_FILES = [fileOf('Directory', 'directory'), ...WITNESS_NAMES.map(replicaFile)];
 
+export const BACKUP_DRIVER_FILE = fileOf('PurgeCoordinator', 'backup-driver');
+
 /** Lists the database files that exist or have left a WAL, and the alarms file of each class that has any. */
 export function objectFiles(objectsFolder: string): string[] {
   const folders = readdirSync(objectsFolder, { withFileTypes: true }).filter(

@@ -177,7 +177,11 @@ async function startProcesses(
   const ready = new Promise<Control>((resolve) => {
     onReady = resolve;
   });
-  const slices = await startSliceKeeper(state.slicesFolder, async (path, call) => (await ready)(path, call));
+  const slices = await startSliceKeeper(
+    state.slicesFolder,
+    async (path, call) => (await ready)(path, call),
+    state.objectsFolder,
+  );
   const log = await startLogService(onLine);
   const closedClients = await serveClosedClients((): readonly number[] => processes.ports);
   const closeServices = () => {

@@ -69,9 +69,9 @@ export class SliceFolder {
     await utimes(join(this.#path, name), now, now).catch(ignore);
   }
 
-  /** Applies a lower limit, and gives way to whatever else fills the disk. */
+  /** Applies a lower limit. A lack of disk space deletes nothing until a write needs that space. */
   async trim(): Promise<void> {
-    await this.#inTurn(async () => this.#sizes.size > 0 && this.#makeRoom(0));
+    await this.#inTurn(async () => this.#sizes.size > 0 && this.#shrinkTo(await this.#limits.bytesMax()));
   }
 
   /** Deletes at least this much, or everything. */

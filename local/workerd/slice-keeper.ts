@@ -3,7 +3,7 @@
 
 import { DEFAULT_SLICES_BYTES_MAX } from '../../core/config/values/slices-limit.ts';
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
-import { spareOn } from '../support/measure-disk.ts';
+import { bytesOn, UsableDisk } from '../support/usable-disk.ts';
 import { type Control, clientOf } from './call-edge.ts';
 import { SliceFolder } from './slice-folder.ts';
 
@@ -18,10 +18,18 @@ const SCAN_INTERVAL_MS = 600_000;
 const LIMIT_TTL_MS = 2_000;
 const CALL = /^\/(admit|use)\/([\w-]+\/\d+)\?size=(\d+)$/;
 
-export async function startSliceKeeper(folder: string, control: Control): Promise<SliceKeeper> {
-  const slices = new SliceFolder(folder, {
+export async function startSliceKeeper(
+  folder: string,
+  control: Control,
+  objectsFolder?: string,
+): Promise<SliceKeeper> {
+  const disk = new UsableDisk(
+    folder,
+    async () => slices.bytes + (objectsFolder ? await bytesOn(folder, objectsFolder) : 0),
+  );
+  const slices: SliceFolder = new SliceFolder(folder, {
     bytesMax: configuredLimit(control),
-    spareBytes: () => spareOn(folder),
+    spareBytes: () => disk.spareBytes(),
   });
   const service = await serveOnLoopback(async ({ url = '' }, response) => {
     const [, action, name, size] = CALL.exec(url) ?? [];

@@ -19,14 +19,14 @@ export interface StateCopy {
 const COPY_TRIES = 20;
 
 /** Throws a StartError. The copy shares the lock and the PID file of `state`. */
-export async function copyState(state: StateFolder): Promise<StateCopy> {
+export async function copyState(state: StateFolder, moreFiles: readonly string[] = []): Promise<StateCopy> {
   const errors: string[] = [];
   // The folder for temporary files is often on the disk that is full.
   for (const parent of ['/dev/shm', tmpdir(), state.path]) {
     try {
       const error = await tryWriting(parent, START_BYTES);
       if (error) throw error;
-      return copyInto(mkdtempSync(join(parent, 'roundel-')), state);
+      return copyInto(mkdtempSync(join(parent, 'roundel-')), state, [...RECORD_FILES, ...moreFiles]);
     } catch (error) {
       errors.push(`${parent}: ${sentenceOf(error)}`);
     }
@@ -34,12 +34,12 @@ export async function copyState(state: StateFolder): Promise<StateCopy> {
   throw new StartError(`Cannot make a temporary copy of the stored configuration: ${errors.join('; ')}`);
 }
 
-function copyInto(path: string, state: StateFolder): StateCopy {
+function copyInto(path: string, state: StateFolder, files: readonly string[]): StateCopy {
   const remove = () => rmSync(path, { recursive: true, force: true });
   const folders = { objectsFolder: join(path, 'objects'), slicesFolder: join(path, 'slices') };
   try {
     for (const folder of Object.values(folders)) mkdirSync(folder);
-    for (const file of RECORD_FILES)
+    for (const file of files)
       copyDatabase(join(state.objectsFolder, file), join(folders.objectsFolder, file));
   } catch (error) {
     remove();

@@ -249,7 +249,7 @@ it.for(ROWS)(
 );
 
 it(
-  'gives up the cache to another program while it runs, stops backups at the reserve, and reuses a flush',
+  'gives up the cache for keys on a disk that another program fills, stops backups at the reserve, and reuses a flush',
   WITH_SMALL_DISKS,
   async (test) => {
     const site = await smallSite(test, 1);
@@ -260,7 +260,11 @@ it(
     await site.redis('SET', 'session', 'kept');
     await visitPages(site);
     site.fill();
-    await waitUntil(async () => site.freeBytes() > 10 * MB && (await COMMANDS.read(site)) === 'ok', SLOWLY);
+    await waitUntil(
+      async () =>
+        (await COMMANDS.write(site)) && site.freeBytes() > 10 * MB && (await COMMANDS.read(site)) === 'ok',
+      SLOWLY,
+    );
     site.unfill();
     await waitUntil(() => isCached(site, '/200000/again'), SLOWLY);
 

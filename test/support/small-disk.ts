@@ -159,9 +159,9 @@ export async function smallSite({ onTestFinished }: TestContext, processes: numb
       return bavail * bsize;
     },
     /** Takes what is free, as another program's log does. */
-    fill(): void {
+    fill(leftBytes = 0): void {
       try {
-        appendFileSync(join(outside, 'other.log'), Buffer.alloc(site.freeBytes()));
+        appendFileSync(join(outside, 'other.log'), Buffer.alloc(site.freeBytes() - leftBytes));
       } catch {
         // The server has taken some of it first.
       }

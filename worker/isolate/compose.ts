@@ -46,6 +46,7 @@ import { ClosedClients } from './closed-clients.ts';
 import { SnapshotSource } from './config-snapshot.ts';
 import { prefixOf } from './control-prefix.ts';
 import { deploymentKeyOf } from './deployment-key.ts';
+import { makeRoomIfFull, ROOM_INTERVAL_MS, withRoomForPurges } from './disk-room.ts';
 import { type Edge, RENEW_EVERY_MS } from './edge.ts';
 import { EndedSessions } from './ended-sessions.ts';
 import { ExplainTokens } from './explain-tokens.ts';
@@ -207,6 +208,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     if (key === null) throw new Error(`no key within ${EXPLAIN_KEY_WAIT_MS} ms`);
     return key;
   };
+  let askedForRoomAt = 0;
   const common: Omit<Edge, 'env' | 'pools' | 'affinitySigner' | 'platformCache' | 'accessLog'> = {
     identity: {},
     missingBindings,
@@ -261,6 +263,11 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
       random,
       shed: (shard) => telemetry.shardIncident('load-shed', shard, { waitUntil }),
       failed: () => telemetry.askForCheck('storage', { waitUntil }),
+      keysFailed() {
+        if (Math.abs(now() - askedForRoomAt) < ROOM_INTERVAL_MS) return;
+        askedForRoomAt = now();
+        waitUntil(makeRoomIfFull(env));
+      },
       nextTurn: () => sleep(0),
       observeVersions: (...update) => snapshots.observeVersions(...update),
       maps: {
@@ -289,7 +296,8 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
     telemetry,
     directory,
     healthMonitor: monitor,
-    purgeCoordinator: () => single<PurgeCoordinatorRpc>(bound('PURGE_COORDINATOR'), 'purge-coordinator'),
+    purgeCoordinator: () =>
+      withRoomForPurges(single<PurgeCoordinatorRpc>(bound('PURGE_COORDINATOR'), 'purge-coordinator'), env),
     backupDriver: () => single<BackupDriverRpc>(bound('PURGE_COORDINATOR'), 'backup-driver'),
     telemetryObject,
   };

@@ -50,6 +50,8 @@ export interface ShardCallDependencies extends BatcherDependencies, GateDependen
   header(): EdgeHeader;
   /** Receives the header of each reply. */
   onReplyHeader(header: EdgeHeader, sentAt: number): void;
+  /** Called when an attempt at a shard with keys has thrown. */
+  keysFailed?(): void;
   /** Called once for each operation, however many calls it takes. */
   operation?(): void;
   /** Called for each call to an object, and for the work that a reply reports. */
@@ -296,7 +298,7 @@ export class ShardCaller {
       this.#observeReply(reply, sentAt);
       return reply;
     } catch (error) {
-      return thrown(error);
+      return this.#thrown(group, error);
     }
   }
 
@@ -322,8 +324,13 @@ export class ShardCaller {
       const outcome = await this.#batcher.submit(destination, op, sendBatch, timeout, onLate);
       return outcome ?? { type: 'timed-out' };
     } catch (error) {
-      return thrown(error);
+      return this.#thrown(group, error);
     }
+  }
+
+  #thrown({ holds }: ShardGroup, error: unknown): FailedTry {
+    if (holds !== 'responses') this.#deps.keysFailed?.();
+    return thrown(error);
   }
 
   /** Makes a stub, and counts one call. */

@@ -18,7 +18,11 @@ export interface NewestAsOf {
   readonly at: number;
 }
 
-export interface ShardClientDependencies extends BatcherDependencies, GateDependencies, RouterDependencies {
+export interface ShardClientDependencies
+  extends BatcherDependencies,
+    GateDependencies,
+    RouterDependencies,
+    Pick<ShardCallDependencies, 'keysFailed'> {
   readonly namespace: ReplicaNamespace;
   newRequestId(): string;
   /** The shards run in one self-hosted process, whose thread also serves pages. */

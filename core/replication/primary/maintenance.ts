@@ -4,6 +4,7 @@
 
 import { sweepOldChunks } from '../apply/sweep-chunks.ts';
 import { armBatch, propose } from '../state/command-queue.ts';
+import { projectedBytes } from '../state/disk-limit.ts';
 import { isClosed } from '../state/gate.ts';
 import { groupTime } from '../state/group-time.ts';
 import { readNextExpiry } from '../state/overlay.ts';
@@ -30,6 +31,8 @@ const REMOVALS_MAX = 128;
 const EXPIRED_ENTRIES_MAX = 1_024;
 /** While purged rows may be stored, live ones are evicted only beyond this multiple of the limit. */
 const PURGED_SLACK = 17 / 16;
+/** Keys are evicted for this share of the disk's limit more than a write lacks, so that few writes have to wait. */
+const DISK_HEADROOM_SHARE = 1 / 32;
 const EXPIRY_RETRY_MS = 5_000;
 /** The primary scans for expired responses after this many fills. */
 const SCAN_EVERY_FILLS = 32;
@@ -79,13 +82,31 @@ export function handleAlarm(step: Step): void {
 /** Call it in every step of a primary that is awake, after the queue is logged. */
 export function freeSpace(step: Step, primary: PrimaryState): void {
   const { head, limits } = step.state;
-  const isWanted = primary.capacityWantedAt !== null || primary.lacksDisk;
+  const isWanted = primary.capacityWantedAt !== null || primary.lackingDiskBytes > 0;
   const isOver =
     limits.isDiskShort || head.httpBytes > limits.httpBytesMax || head.kvBytes > limits.kvBytesMax;
   if (isWanted) expireEntriesNow(step, primary);
   discardSome(step, primary, isWanted ? 'write' : isOver ? 'evictions' : 'none');
   proposeEvictions(step, primary);
   expireResponses(step, primary);
+}
+
+/** Makes room for a write that does not fit on the disk. Returns false, and evicts no key, if that cannot be enough. */
+export function evictForDisk(step: Step, primary: PrimaryState): boolean {
+  const { head, limits } = step.state;
+  const evictableBytes = head.kvBytes - head.kvKeptBytes;
+  // Writes that still wait in memory count as used space, but not yet as evictable.
+  const waitingBytes = projectedBytes(step) - step.store.usedBytes();
+  if (evictableBytes === 0 || evictableBytes + waitingBytes < primary.lackingDiskBytes || isClosed(step))
+    return false;
+  // Responses and purged keys go first.
+  const isFreeing = primary.evicting > 0 || head.httpBytes > 0 || mayHoldPurged(step.state, primary);
+  if (!isFreeing)
+    primary.kvBytesToEvict = Math.min(
+      evictableBytes,
+      primary.lackingDiskBytes + DISK_HEADROOM_SHARE * limits.diskBytesMax,
+    );
+  return true;
 }
 
 function expireEntriesNow(step: Step, primary: PrimaryState): void {
@@ -153,26 +174,29 @@ function proposeEvictions(step: Step, primary: PrimaryState): void {
   const { head, limits } = state;
   const slack = mayHoldPurged(state, primary) ? PURGED_SLACK : 1;
   const httpExcess = head.httpBytes - Math.min(slack * limits.httpBytesMax, primary.httpBytesOnDiskMax);
-  const kvExcess = head.kvBytes - slack * limits.kvBytesMax;
+  const kvExcess = Math.max(head.kvBytes - slack * limits.kvBytesMax, primary.kvBytesToEvict);
   if ((httpExcess <= 0 && kvExcess <= 0) || primary.evicting > 0 || !isNormal(state)) return;
   // A closed group must not evict: purged entries of its sources still count, and an evicted entry would not be sent
   // again.
   if (isClosed(step)) return;
   if (httpExcess > 0)
     evict(primary, withoutChangedRows(state, store.evictable(httpExcess, REMOVALS_MAX)), httpExcess);
-  if (kvExcess > 0)
-    evict(
-      primary,
-      withoutChangedRows(state, withoutLockedRows(step, store.evictableEntries(REMOVALS_MAX))),
-      kvExcess,
+  if (kvExcess > 0) {
+    const rows = withoutChangedRows(state, withoutLockedRows(step, store.evictableEntries(REMOVALS_MAX)));
+    primary.kvBytesToEvict = Math.min(
+      primary.kvBytesToEvict,
+      evict(primary, rows, kvExcess),
+      head.kvBytes - head.kvKeptBytes,
     );
+  }
   // A cache that was made smaller has many rounds to go.
   primary.batching.isUrgent ||= primary.evicting >= REMOVALS_MAX;
   if (primary.evicting > 0) armBatch(step, primary);
   else flushAndRetry(step, primary);
 }
 
-function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: number): void {
+/** Returns the excess that remains. */
+function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: number): number {
   let excess = excessBytes;
   for (const { key, variant, viewstamp, bytes } of rows) {
     if (excess <= 0) break;
@@ -180,6 +204,7 @@ function evict(primary: PrimaryState, rows: readonly RowHead[], excessBytes: num
     primary.evicting += 1;
     excess -= bytes;
   }
+  return excess;
 }
 
 /**

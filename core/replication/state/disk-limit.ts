@@ -1,6 +1,6 @@
 // Keeps a self-hosted replica's database within the size that its disk allows (core/disk/reserve.ts). Near that size it
-// evicts responses and frees deleted data at once, and at that size the primary refuses what would add data. No result of
-// a logged command depends on this, so replicas may know different sizes.
+// evicts responses and frees deleted data at once, and at that size the primary evicts keys, or refuses what would add data.
+// No result of a logged command depends on this, so replicas may know different sizes.
 import { CACHE_SHARE } from '../../disk/reserve.ts';
 import type { ClientRequest } from './client-requests.ts';
 import { type Command, writesOf } from './commands.ts';
@@ -52,7 +52,8 @@ export function checkDisk(
   const { limits, head } = step.state;
   if (!limits.isDiskShort) {
     primary.httpBytesOnDiskMax = Infinity;
-    primary.lacksDisk = false;
+    primary.lackingDiskBytes = 0;
+    primary.kvBytesToEvict = 0;
     return;
   }
   const growth = growthOf(clients);
@@ -60,9 +61,9 @@ export function checkDisk(
   const bytes = projectedBytes(step) + growth;
   const mustEvict = bytes > CACHE_SHARE * limits.diskBytesMax;
   primary.httpBytesOnDiskMax = mustEvict ? Math.max(0, head.httpBytes - growth / COPIES) : Infinity;
-  primary.lacksDisk = bytes > limits.diskBytesMax;
+  primary.lackingDiskBytes = Math.max(0, bytes - limits.diskBytesMax);
   // Only a flush compacts the log and deletes rows.
-  step.flush ||= primary.lacksDisk;
+  step.flush ||= primary.lackingDiskBytes > 0;
 }
 
 /** False for a command that only deletes, or that makes values smaller, as removing a member of a collection does. */

@@ -252,8 +252,10 @@ export interface PrimaryState {
   capacityWantedAt: number | null;
   /** The size to which responses are evicted for lack of disk space. */
   httpBytesOnDiskMax: number;
-  /** The last write did not fit on the disk. */
-  lacksDisk: boolean;
+  /** What the last write lacked of disk space; 0 if it fitted. */
+  lackingDiskBytes: number;
+  /** What remains to be evicted of keys for lack of disk space. */
+  kvBytesToEvict: number;
   /**
    * True if tombstones or request ids may be stored that the replicas can delete only after a further op
    * (primary/leftovers.ts).
@@ -337,7 +339,8 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     awaited: null,
     capacityWantedAt: null,
     httpBytesOnDiskMax: Infinity,
-    lacksDisk: false,
+    lackingDiskBytes: 0,
+    kvBytesToEvict: 0,
     mayHaveLeftovers: false,
     throttle: null,
     pause: null,

@@ -23,9 +23,13 @@ export class DiskAllowance {
   readonly #service: DiskService;
   readonly #objectId: string;
   #creditBytes = 0;
+  /** The database owns this much, although its file lacks the pages that are only in the write-ahead log. */
+  #peakBytes = 0;
   #expiresAt = 0;
   #askedAtOp: number | undefined;
   #asking: Promise<void> | null = null;
+  /** What the previous writes wait for. They must be counted before the next question is asked. */
+  #previous: Promise<void> | undefined;
   #next: { bytes: number; readonly done: Promise<void> } | null = null;
 
   constructor(service: DiskService, objectId: string) {
@@ -38,7 +42,10 @@ export class DiskAllowance {
     this.#creditBytes -= bytes;
     if (bytes === 0 || (this.#creditBytes >= 0 && this.#next === null)) return null;
     // An answer that is on its way does not cover this write, so the writes that arrive meanwhile share the next one.
-    this.#next ??= { bytes: 0, done: Promise.resolve(this.#asking).then(() => this.#ask(replica)) };
+    this.#next ??= {
+      bytes: 0,
+      done: Promise.all([this.#asking, this.#previous]).then(() => this.#ask(replica)),
+    };
     this.#next.bytes += bytes;
     return this.#next.done;
   }
@@ -53,6 +60,7 @@ export class DiskAllowance {
 
   #ask(replica: Replica): Promise<void> {
     const bytes = this.#next?.bytes ?? 0;
+    this.#previous = this.#next?.done;
     this.#next = null;
     this.#askedAtOp = replica.state.log.last.op;
     this.#asking = this.#update(replica, bytes)
@@ -76,7 +84,8 @@ export class DiskAllowance {
       .then((response) => response.json() as Promise<{ bytesMax?: number | null }>);
     const answer = await within(reading, TIMEOUT_MS);
     if (answer === null) throw new Error('The supervisor did not respond');
-    const diskBytesMax = answer.bytesMax ?? Infinity;
+    this.#peakBytes = Math.max(this.#peakBytes, replica.store.usedBytes());
+    const diskBytesMax = Math.max(answer.bytesMax ?? Infinity, this.#peakBytes);
     const used = projectedBytes(replica) + bytes;
     this.#creditBytes = CREDIT_SHARE * Math.max(0, diskBytesMax - used);
     this.#expiresAt = Date.now() + (this.#creditBytes > AMPLE.bytes ? AMPLE.ttlMs : TTL_MS);

@@ -55,17 +55,17 @@ it.each(['limit', 'disk'] as const)('evicts the least recently used to stay with
   expect(stored()).toEqual(['a/0', 'a/1', 'c/0']);
   expect(readdirSync(path).sort()).toEqual(['a', 'c']);
 
-  room[bound] = 2;
+  room.limit = 2;
   await Promise.all([folder.trim(), folder.trim()]);
   expect([stored(), folder.bytes]).toEqual([['a/0', 'c/0'], 2 * SIZE]);
 });
 
-it('gives up all slices, and admits none, until the disk has its reserve again', async () => {
+it('keeps its slices, but admits none, until the disk has its reserve again', async () => {
   await put('a/0', 'a/1');
   room.disk = -1;
   expect(await folder.admit('a/2', SIZE)).toContain('disk');
   await folder.trim();
-  expect([stored(), folder.bytes]).toEqual([[], 0]);
+  expect([stored(), folder.bytes]).toEqual([['a/0', 'a/1'], 2 * SIZE]);
   room.disk = 1;
   await put('a/2');
 });
@@ -118,6 +118,19 @@ it('counts the space of slices as free for a resize', async () => {
   expect(await freeWith(path)).toBeGreaterThan(petabyte);
   // Another file system.
   expect(await freeWith('/dev')).toBeLessThan(petabyte);
+});
+
+it('gives up no slice for a write that would not fit anyway', async () => {
+  let [storedBytes, calls] = [1, 0];
+  const keeper = new DiskKeeper({ path, slicesFolder: path } as StateFolder, () => {});
+  keeper.connect({
+    callPrivately: async () => ({ status: 200, body: '[]' }),
+    slices: { storedBytes: () => storedBytes, free: async () => void calls++ },
+  });
+  expect([await keeper.makeRoom(1e15), calls]).toEqual([false, 0]);
+  storedBytes = 2e15;
+  await keeper.makeRoom(1e15);
+  expect(calls).toBe(1);
 });
 
 it('serves only callers with its key, and only names of slices', async ({ onTestFinished }) => {

@@ -21,6 +21,7 @@ import { tagCondition } from '../../api/entity-tags.ts';
 import { type Call, json, type ResponseDefinition } from '../../api/operation.ts';
 import { invalid, Problem } from '../../api/problem.ts';
 import { flag } from '../../api/validate.ts';
+import { makeRoomIfFull } from '../../isolate/disk-room.ts';
 import { versionTag } from './version-tags.ts';
 
 const changeQuery = z.strictObject({
@@ -79,8 +80,9 @@ export async function changeConfig(
     const file = await callDirectory(call, 'compare the configuration file', (directory) =>
       directory.compareFile(edit.document, fileDigest),
     );
-    return Response.json({ file });
+    return json({ file });
   }
+  if (!dryRun) await makeRoomIfFull(call.edge.env);
   const result = await callDirectory(call, 'change the configuration', (directory) =>
     fileDigest !== null && edit.type === 'replace'
       ? directory.adoptFile(edit.document, fileDigest, { name: fileName, isForced })

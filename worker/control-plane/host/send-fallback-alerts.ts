@@ -32,6 +32,10 @@ export async function sendFallbackAlerts(
   const { alerts } = hostStateOf(edge);
   const sent = Promise.all(
     alerts.claim(events, receiversOf(snapshot), edge.now()).map(async (due) => {
+      // An earlier run of the supervisor has sent it, and left only its end to this one.
+      const { type, subject } = due.alert;
+      if (events.some((one) => one.detail.isAnnounced && one.type === type && one.subject === subject))
+        return alerts.settle(due, true, edge.now());
       const secrets = new SecretResolver(edge.env);
       const receiver = resolveReceiver(due.receiver, secrets);
       const outcome =

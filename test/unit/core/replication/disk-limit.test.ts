@@ -56,6 +56,71 @@ it('keeps storing new pages within its share, and gives their space to keys in t
   expect(solo.state.head.httpBytes).toBe(0);
 });
 
+const RETRY = { type: 'not-ready', reason: 'recovering' };
+const volatile = (i: number, bytes = 10_000, more = {}) =>
+  put(key(i), '', { value: text('', bytes), ttlMs: 600_000 + i, ...more });
+const has = (solo: Solo, i: number) => solo.metas(key(i)).length > 0;
+
+function settle(solo: Solo): void {
+  for (let i = 0; i < 10; i++) solo.run({ type: 'timer', name: 'batch' });
+}
+
+/** A shard at its limit. Key 0 is permanent, key 1 is held, and the others may be evicted. */
+function fullShard(count = 100, bytes = 10_000, prepare = (_: Solo): unknown => null): Solo {
+  const solo = new Solo({ limits: { logOps: 1, logBytes: 1 } });
+  solo.command(set(0, 100_000));
+  solo.command(volatile(1, 100_000, { hold: true }));
+  for (let i = 2; i < count; i++) solo.command(volatile(i, bytes));
+  prepare(solo);
+  solo.state.limits = { ...solo.state.limits, ...LIMITS, diskBytesMax: solo.store.usedBytes() };
+  return solo;
+}
+
+it.each([
+  [100, 10_000],
+  [3_000, 100],
+])('evicts the first few of %i keys to expire, and then takes the write', (count, bytes) => {
+  const solo = fullShard(count, bytes);
+  const before = solo.state.head.kvBytes;
+  expect(send(solo, set(-1))).toEqual(RETRY);
+  settle(solo);
+  const beyondWrite = before - solo.state.head.kvBytes - 20_000;
+  expect(beyondWrite / solo.state.limits.diskBytesMax).toSatisfy(
+    (share: number) => share > 1 / 32 && share < 1 / 20,
+  );
+  expect(solo.command(set(-1)).type).toBe('stored');
+  expect([0, 1, 2, count - 1].map((i) => has(solo, i))).toEqual([true, true, false, true]);
+});
+
+it('evicts for a chunk, but not for a write that cannot fit', () => {
+  const solo = fullShard(10);
+  expect(send(solo, set(-1, 100_000))).toEqual(REFUSED);
+  settle(solo);
+  expect(has(solo, 2)).toBe(true);
+  const stage = () => solo.request({ type: 'stage', hash: 'a', bytes: new Uint8Array(30_000) });
+  expect(stage()).toEqual(RETRY);
+  settle(solo);
+  expect(stage()).toEqual({ type: 'staged' });
+});
+
+it('evicts responses before keys', () => {
+  const solo = fullShard(10, 10_000, (one) => storePage(one, 'h/page'));
+  expect(send(solo, set(-1))).toEqual(RETRY);
+  settle(solo);
+  expect([solo.metas('h/page'), has(solo, 2)]).toEqual([[], true]);
+});
+
+it('lets no command overtake one that waits for evictions', () => {
+  const solo = fullShard();
+  const commands: Command[] = [set(-1), { type: 'delete', key: key(-1), condition: null }];
+  const clients = commands.map((command, id) => ({
+    id,
+    request: { type: 'command', reqId: `both-${id}`, command } as const,
+  }));
+  solo.run({ type: 'clients', clients });
+  expect([solo.replyTo(0), solo.replyTo(1)]).toEqual([RETRY, RETRY]);
+});
+
 it('limits no default cache on a large disk, and keeps a small one out of the reserve', () => {
   const replica = { isCache: true, fileBytes: 0, walBytes: 0, sharers: 3 };
   const limitOn = (free: number, total: number, more = {}) =>
