@@ -38,7 +38,9 @@ describe('a page for a known client that was never fresh', () => {
       page.serve(response(503, 'down'));
       return [(await page.get()).body, (await page.get({ headers: { 'Cache-Control': 'max-stale' } })).body];
     };
-    expect(await othersGet({})).toEqual(['orders', 'orders']);
+    // Only the origin's own directives let even an anonymous page be served stale.
+    const ofAnonymous = control.includes('stale-') ? 'orders' : 'down';
+    expect(await othersGet({})).toEqual([ofAnonymous, ofAnonymous]);
     expect(await othersGet({ Cookie: 'session=alice' })).toEqual(['down', 'down']);
     expect(await othersGet({ 'X-Auth-Token': 'alice' })).toEqual(['down', 'down']);
   });

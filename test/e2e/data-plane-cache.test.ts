@@ -56,7 +56,7 @@ describe('a response with an explicit freshness lifetime', () => {
     const script = (tag: string, more = '') =>
       `200\nCache-Control: max-age=600${more}\nETag: "${tag}"\n\nhello`;
     origin().script(
-      { on: `GET ${path}`, times: 1, answer: script('v1').replace('600', '0') },
+      { on: `GET ${path}`, times: 1, answer: script('v1', '\nAge: 600') },
       { on: `HEAD ${path}`, conditional: false, answer: script('v1', '\nX-Own: renewed') },
     );
     const no = { 'cache-control': 'no-cache' };
