@@ -64,7 +64,7 @@ const ADVICE = {
   'fields-undecodable': ['A response header is not valid UTF-8.', 'Encode its value at the origin.'],
   status: [
     'Responses with this status are not cached by default.',
-    'To cache them, set `cache.statusTtlSeconds`.',
+    'If they are the same for everyone, unlike a 406 or 429, set `cache.statusTtlSeconds`.',
   ],
   'status-not-understood': [
     'The response has `must-understand` and a status that Roundel does not know.',

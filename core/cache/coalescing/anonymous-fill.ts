@@ -16,7 +16,7 @@ import { wholeBytesOf } from '../storing/slices.ts';
 import { decideStorable, type Exchange, type ReceivedResponse } from '../storing/storable.ts';
 import { forbidsSharing } from '../storing/supersede.ts';
 import { entityTagOf } from '../validators.ts';
-import { ACCEPT_ENCODING } from '../variants.ts';
+import { ACCEPT_ENCODING, varyNamesUnder } from '../variants.ts';
 import { allowsFetchWithoutCookies, type ComparedResponse, type Comparison } from './comparison.ts';
 import { checksumOf } from './segments.ts';
 import {
@@ -53,9 +53,13 @@ export function refutationBy(exchange: Exchange, policy: CachePolicy): Compariso
   const { request, response, keyParts, requestedAt } = exchange;
   if (policy.sessionCookies === undefined || response.status >= 400 || fallbackOf(exchange) !== null)
     return undefined;
-  if (requestCookies(request.fields, keyParts) !== 'unkeyed') return undefined;
+  if (policy.shareWithCookies || requestCookies(request.fields, keyParts) !== 'unkeyed') return undefined;
+  const vary = varyNamesUnder(response.fields, policy);
   const isOwn =
-    forbidsSharing(exchange, policy) || (response.status !== 304 && !isReusableContent(exchange, policy));
+    vary === '*' ||
+    vary.includes('cookie') ||
+    forbidsSharing(exchange, policy) ||
+    (response.status !== 304 && !isReusableContent(exchange, policy));
   return isOwn ? { refutedAt: requestedAt } : undefined;
 }
 
@@ -77,7 +81,9 @@ export function comparedResponseOf(
   );
   return {
     digest,
-    variant: hashKey(JSON.stringify([response.status, hashOfParts(keyParts), selecting])),
+    key: hashKey(`${response.status} ${hashOfParts(keyParts)}`),
+    vary: hashKey(selecting.map(([name]) => name).join()),
+    variant: hashKey(JSON.stringify(selecting)),
     coding: hashKey(fieldValue(response.fields, 'content-encoding') ?? ''),
     accepted: hashKey(fieldValue(request.fields, ACCEPT_ENCODING) ?? ''),
     requestedAt,

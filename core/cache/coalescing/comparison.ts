@@ -5,12 +5,15 @@
 /** A response that a client with cookies has got. */
 export interface ComparedResponse {
   readonly digest: string;
-  /** Hashes of what selects it besides cookies, of its Content-Encoding, and of the request's Accept-Encoding. */
+  /** Hashes of its status and key parts, of the names in its Vary, and of the request's values for those. */
+  readonly key: number;
+  readonly vary: number;
   readonly variant: number;
+  /** Hashes of its Content-Encoding, and of the request's Accept-Encoding. */
   readonly coding: number;
   readonly accepted: number;
   readonly requestedAt: number;
-  /** A fetch without cookies has got the same, so a later one that differs may be the page's next version. */
+  /** A fetch without cookies has confirmed the page, so a later response that differs counts as its next version. */
   readonly isConfirmed?: boolean | undefined;
 }
 
@@ -85,13 +88,14 @@ export function allowsFetchWithoutCookies(comparison: Comparison | undefined, no
  */
 function contradicts(later: ComparedResponse, earlier: ComparedResponse): boolean {
   const isComparable =
-    later.variant === earlier.variant &&
+    later.key === earlier.key &&
+    (later.variant === earlier.variant || later.vary !== earlier.vary) &&
     (later.coding === earlier.coding || later.accepted === earlier.accepted);
   return isComparable && later.digest !== earlier.digest && !earlier.isConfirmed;
 }
 
 const isSameForm = (a: ComparedResponse, b: ComparedResponse): boolean =>
-  a.variant === b.variant && a.coding === b.coding && a.accepted === b.accepted;
+  a.key === b.key && a.variant === b.variant && a.coding === b.coding && a.accepted === b.accepted;
 
 const isAfter = (at = -Infinity, since = -Infinity): boolean => at > since;
 

@@ -34,7 +34,8 @@ export function judgeResponse(
   const { cached, verdict } = known;
   const names = varyNamesUnder(fields, policy);
   const vary = [...(names === '*' ? [] : names), ...varyNamesOf(cached ? [cached.stored] : [])];
-  if (refusal === null) return { outcome: 'shared', vary };
+  const comparison = refutationBy(exchange, policy);
+  if (refusal === null) return { outcome: 'shared', vary, comparison };
   if (REASONS_OF_THE_REQUEST.has(refusal) || status === 416) return null;
   if (status === 304 && !forbidsSharing(exchange, policy)) {
     // A 304 does not show all that keeps a response from being stored, so it overrules no recent verdict.
@@ -50,7 +51,6 @@ export function judgeResponse(
   const absentAt = isAbsent ? exchange.requestedAt : undefined;
   // Origins turn single clients away, such as bots.
   const mayConcernOneClient = isAbsent || isUnexpected || status >= 400;
-  const comparison = refutationBy(exchange, policy);
   // A cookie that no list knows may be a login, and clients with other cookies may get a public page.
   const mayBeLogin =
     policy.sessionCookies &&

@@ -47,6 +47,9 @@ function priorityOf(verdict: Verdict, nowMs: number): number {
 const afterWrite = (spentUntil: number, everyMs: number, nowMs: number): number =>
   Math.max(spentUntil, nowMs - BURST * everyMs) + everyMs;
 
+const hasResponses = (verdict: Verdict | undefined): boolean =>
+  Boolean(verdict?.comparison?.responses?.length);
+
 /** How far a URL has come towards a fetch without cookies. Each change is worth a write. */
 function stageOf({ sighting, comparison }: Verdict, nowMs: number): string {
   if (isRefuted(comparison, nowMs)) return 'refuted';
@@ -143,7 +146,9 @@ export class VerdictTable {
     const priority = priorityOf(current, nowMs);
     const isInBudget = spentUntil + (priority === SIGHTING ? RESERVED * SAVE_EVERY_MS : 0) <= nowMs;
     // That a page is shared again is always saved, or its crowd would go to the origin. Its fill has cost rows anyway.
-    const isSharedAgain = current.outcome === 'shared' && isUnshared(last);
+    // So is a fill after saved responses, or the page's next version would seem to differ from them.
+    const isSharedAgain =
+      current.outcome === 'shared' && (isUnshared(last) || (hasResponses(last) && !hasResponses(current)));
     const isNewlyRefuted = isRefuted(current.comparison, nowMs) && !isRefuted(last?.comparison, nowMs);
     const refutationsSpentUntil = afterWrite(
       saved.refutationsSpentUntil ?? 0,

@@ -107,6 +107,8 @@ const SCENARIOS: Scenario[] = [
     'another page': fast('full'),
     'a private page': fast('full', { 'cache-control': 'private', vary: 'Accept' }),
     'a page without a TTL': { ...fast('full'), headers: {} },
+    'a page that is stored for revalidation': fast('full', { 'cache-control': 'public, max-age=0' }),
+    'a page with Vary: Cookie': fast('full', { vary: 'Cookie' }),
     'a redirect': { ...fast('moved'), status: 302, headers: { location: '/de' } },
   }).map(([kind, reply]) => ({
     name: `equal teasers do not reach a member who has got ${kind}`,

@@ -45,7 +45,9 @@ function verdictOf(step: string, at: number): Verdict {
   return verdictOn(client(id === '9' ? 'session=9' : `who=${id}`), 'uncacheable', at, {
     sighting: { digest, state: isConfirmed ? 'agreed' : 'seen' },
     comparison: {
-      responses: [{ digest, variant: 0, coding, accepted: coding, requestedAt: at, isConfirmed }],
+      responses: [
+        { digest, key: 0, vary: 0, variant: 0, coding, accepted: coding, requestedAt: at, isConfirmed },
+      ],
       failures: mark === '!' ? [at] : [],
     },
   });
@@ -165,7 +167,9 @@ it('keeps only the newest evidence, and none once it has expired', () => {
   const failures = Array.from({ length: 10 }, (_, i) => i);
   const responses = failures.map((i) => ({
     digest: 'a',
-    variant: i,
+    key: i % 2,
+    vary: 0,
+    variant: i >> 1,
     coding: 0,
     accepted: 0,
     requestedAt: i,

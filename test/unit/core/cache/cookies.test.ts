@@ -202,6 +202,8 @@ it.each<[Headers, Headers, number, boolean]>([
   [UNKNOWN, control('private'), 304, true],
   [UNKNOWN, {}, 200, true],
   [UNKNOWN, TTL, 302, true],
+  [UNKNOWN, { ...TTL, vary: 'Cookie' }, 200, true],
+  [UNKNOWN, { ...TTL, vary: '*' }, 200, true],
 ])('for %j, a response with %j and status %i is a refutation: %s', (request, response, status, expected) => {
   const exchange = exchangeOf(request, response, status);
   const ofFallback = { ...exchange, keyParts: withFallback([], 'maintenance') };
@@ -229,6 +231,19 @@ it.each<[Headers, Headers, boolean]>([
     comparedResponseOf(exchange, ['accept-encoding', 'accept-language'], `${i}`),
   );
   expect(isRefuted(mergeComparisons({ responses }, undefined, 0), 0)).toBe(expected);
+});
+
+it('compares responses with different names in Vary, but not those with different keys', () => {
+  const exchange = exchangeOf({}, {});
+  const others = [
+    comparedResponseOf(exchange, ['accept'], 'b'),
+    comparedResponseOf({ ...exchange, keyParts: [['cookie:lang', 'de']] }, [], 'b'),
+  ];
+  const first = { responses: [comparedResponseOf(exchange, [], 'a')] };
+  expect(others.map((other) => isRefuted(mergeComparisons(first, { responses: [other] }, 0), 0))).toEqual([
+    true,
+    false,
+  ]);
 });
 
 it('digests a confirmed response like a 200', () => {

@@ -1,8 +1,11 @@
 // Publishes how a request's fetch has turned out: its response to the requests that wait in this isolate, and a verdict
 // on whether such responses are shared. The release of the lease carries that to the other isolates.
+
+import { isRefuted } from '../../../../core/cache/coalescing/comparison.ts';
 import type { LocalFetch, SharedResponse } from '../../../../core/cache/coalescing/local-fetch.ts';
 import {
   clientKindOf,
+  comparisonOf,
   type Evidence,
   type SharingRequest,
   type Verdict,
@@ -39,15 +42,17 @@ export function knownVerdict(ctx: RequestContext): Verdict | undefined {
 /** A busy origin may refuse a second request, and still respond to the first. So others go on waiting if this one fails. */
 export const isOvertaking = ({ state }: RequestContext): boolean => state.wait?.outcome === 'timed-out';
 
-/** Returns true if this changes whether such requests wait for each other. */
+/** Returns true if this changes whether such requests wait for each other, or is the URL's first refutation. */
 export function recordVerdict(ctx: RequestContext, outcome: Verdict['outcome'], evidence?: Evidence) {
   if (outcome === 'failed' && isOvertaking(ctx)) return false;
   const nowMs = ctx.edge.now();
   const url = ctx.edge.urls.open(ctx.keyedUrl.key, nowMs);
   const request = sharingRequestOf(ctx);
   const before = verdictFor(url.verdicts, request, nowMs)?.outcome ?? 'shared';
+  const isNewlyRefuted =
+    isRefuted(evidence?.comparison, nowMs) && !isRefuted(comparisonOf(url.verdicts), nowMs);
   url.remember(verdictOn(request, outcome, nowMs, evidence), nowMs);
-  return before !== outcome;
+  return before !== outcome || isNewlyRefuted;
 }
 
 export function shareResponse(ctx: RequestContext, fetch: LocalFetch | undefined, response: SharedResponse) {

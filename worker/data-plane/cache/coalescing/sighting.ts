@@ -52,10 +52,13 @@ function recordSighting(
   const isCompared =
     typeof anonymousDigest === 'string' && digest !== undefined && fallbackOf(exchange) === null;
   const isConfirmed = isCompared && [digest, content].includes(anonymousDigest);
+  const stale = cached.revalidates ?? cached.stale?.stored;
+  // While the budget for extra requests is spent, no fill lies between the versions of a page that was confirmed before.
+  const ofPage = { isConfirmed: isConfirmed || stale?.digest !== undefined };
   const comparison: Comparison = {
-    responses: content === undefined ? [] : [{ ...comparedResponseOf(exchange, vary, content), isConfirmed }],
+    responses: content === undefined ? [] : [{ ...comparedResponseOf(exchange, vary, content), ...ofPage }],
     failures: anonymousDigest === null ? [requestedAt] : [],
-    filledAt: (cached.revalidates ?? cached.stale?.stored)?.requestedAt,
+    filledAt: stale?.requestedAt,
     refutedAt: isCompared && !isConfirmed ? requestedAt : undefined,
   };
   const sighting: Evidence['sighting'] =
