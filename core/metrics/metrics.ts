@@ -10,7 +10,8 @@ import type { Incidents } from '../status/status-inputs.ts';
 import { ConfiguredNames, OTHER } from './configured-names.ts';
 import { BOUNDS_SECONDS } from './duration-buckets.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
-import { isDown, type PassiveHealth } from './passive-health.ts';
+import type { PassiveHealth } from './passive-health.ts';
+import { type ReportedHealth, reportedHealth } from './reported-health.ts';
 
 export interface MetricsInputs {
   readonly version: string;
@@ -18,7 +19,7 @@ export interface MetricsInputs {
   readonly nowMs: number;
   readonly config: { readonly version: number } & Pick<Config, 'pools' | 'routes'>;
   /** Whether active health checks have marked the backend unhealthy. */
-  isUnhealthy(pool: string, backend: string): boolean;
+  probedHealthOf(pool: string, backend: string): ReportedHealth | null;
   readonly shards: readonly ShardMetrics[];
   /** Null if no job runs; absent if the Directory does not reply. */
   readonly job?: Pick<ShardJobStatus, 'copiedBytes' | 'totalBytes' | 'waitsFor'> | null | undefined;
@@ -248,15 +249,16 @@ function addOverflowCounts(text: Exposition, { requests, measures }: TelemetryCo
     ]);
 }
 
-function addBackends(text: Exposition, { config, counted, isUnhealthy, nowMs }: MetricsInputs): void {
+function addBackends(text: Exposition, { config, counted, probedHealthOf, nowMs }: MetricsInputs): void {
   const passiveHealth = new Map(counted?.passiveHealth);
   const all = Object.entries(config.pools).flatMap(([pool, { backends, health }]) =>
-    backends.map(({ id, state, weight }) => {
+    backends.map((backend) => {
+      const { id } = backend;
       const passive = passiveHealth.get(`${pool}/${id}`);
       return {
         labels: { pool, backend: id },
-        isUp: health ? !isUnhealthy(pool, id) : passive === undefined || !isDown(passive),
-        isActive: isInRotation({ state, weight }),
+        isUp: reportedHealth({ health }, backend, probedHealthOf(pool, id), passive).state !== 'unhealthy',
+        isActive: isInRotation(backend),
         isEjected: (passive?.ejectedUntil ?? 0) > nowMs,
       };
     }),

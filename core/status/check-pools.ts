@@ -14,7 +14,6 @@ import { counted, listed, plain } from '../text/plain-text.ts';
 import { backendEjected, backendFails, backendUnhealthy, poolInPanic, sentence } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
 import { PoolAttempts } from './failing-backends.ts';
-import { missingPages } from './missing-pages.ts';
 import { slowBackends } from './slow-backends.ts';
 import { type BackendSeen, newestEvent, type Problem, type StatusInputs } from './status-inputs.ts';
 
@@ -67,7 +66,7 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
       return (
         outlierFault(name, backend, fault, attempts, inputs) ??
         fault ??
-        missingPagesFault(name, pool, backend, inputs) ??
+        missingPagesFault(name, backend, attempts) ??
         []
       );
     });
@@ -127,28 +126,11 @@ function faultOf(
     const what = `the circuit breaker of backend ${plain(subject)} is open: too many requests failed`;
     return { backend, type: state, what, since: event?.at ?? null, event, isSlow };
   }
-  if (state === 'ejected' && seen?.sharedEjection) {
-    const { cause, at, evidence } = seen.sharedEjection;
-    const what = backendEjected(subject, cause, evidence);
-    return {
-      backend,
-      type: 'ejected',
-      what,
-      since: at,
-      event: latestEvent('backend-ejected'),
-      isOutlier: true,
-    };
-  }
   if (state === 'ejected') {
-    const ejected = latestEvent('backend-ejected');
-    return {
-      backend,
-      type: 'ejected',
-      what: backendEjected(subject, cause ?? ''),
-      since: ejected?.at ?? null,
-      event: ejected,
-      isSlow,
-    };
+    const [shared, event] = [seen?.sharedEjection, latestEvent('backend-ejected')];
+    const what = backendEjected(subject, shared?.cause ?? cause ?? '', shared?.evidence);
+    const since = (shared ?? event)?.at ?? null;
+    return { backend, type: state, what, since, event, ...(shared ? { isOutlier: true } : { isSlow }) };
   }
   if (seen?.state === 'unhealthy') {
     const cause = failed === null ? '' : `; ${backendFails(subject, detailOf(failed).detail)}`;
@@ -196,13 +178,8 @@ function outlierFault(
   return { backend, type, what, since: compared?.since ?? event?.at ?? null, event, isOutlier: true };
 }
 
-function missingPagesFault(
-  name: string,
-  pool: Pool,
-  backend: Backend,
-  { stats }: StatusInputs,
-): BackendFault | null {
-  const compared = stats.type === 'known' ? missingPages(name, pool, backend.id, stats.value) : null;
+function missingPagesFault(name: string, backend: Backend, attempts: PoolAttempts): BackendFault | null {
+  const compared = attempts.compareNotFound(backend.id);
   if (compared === null) return null;
   const { own, peers, since } = compared;
   const what =

@@ -9,7 +9,8 @@ import { probeStatusOf } from '../../core/discovery/discovered-backends.ts';
 import type { Check } from '../../core/events/catalogue.ts';
 import type { StoredEvent } from '../../core/events/event.ts';
 import { NEW_RECORD } from '../../core/load-balancing/backend/record.ts';
-import { type PassiveHealth, whyDown } from '../../core/metrics/passive-health.ts';
+import type { PassiveHealth } from '../../core/metrics/passive-health.ts';
+import { reportedHealth } from '../../core/metrics/reported-health.ts';
 import { describeShard } from '../../core/status/describe-shard.ts';
 import { observationOf } from '../../core/status/findings.ts';
 import { reportAvailability } from '../../core/status/report-availability.ts';
@@ -92,15 +93,10 @@ function poolsOf(
     const backends = pool.backends.map((backend): [string, BackendSeen] => {
       const subject = `${name}/${backend.id}`;
       const status = getOwn(getOwn(health ?? {}, name) ?? {}, backend.id);
-      const down = pool.health ? null : whyDown(passiveHealth.get(subject));
       const shared = ejections?.[subject];
       const circumstances = { config: backend, shared, probes: probeStatusOf(pool, backend, status) };
       const seen: BackendSeen = {
-        ...((pool.health && status) || {
-          state: down === null ? 'unknown' : 'unhealthy',
-          since: null,
-          reason: down ?? '',
-        }),
+        ...reportedHealth(pool, backend, status, passiveHealth.get(subject)),
         ...(shared && shared.until > nowMs && { sharedEjection: shared }),
         availability: reportAvailability(NEW_RECORD, circumstances, eventsOf.get(subject) ?? [], nowMs),
         vantages: {},

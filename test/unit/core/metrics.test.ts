@@ -54,7 +54,7 @@ describe('the metrics', () => {
       isDiskFull: false,
       counted: { requests: [], measures: [], shardWork, inFlight: {}, ...counted },
       config: { ...parsed.config, version: 1 },
-      isUnhealthy: () => false,
+      probedHealthOf: () => null,
       shards: [],
       ...seen,
     }).split('\n');
@@ -75,6 +75,14 @@ describe('the metrics', () => {
     expect([of('shard_primary').length, of('shard_bytes').length]).toEqual([2_560, 512]);
   });
 
+  it.each([
+    ['healthy', '1'],
+    ['unhealthy', '0'],
+  ] as const)('take `up` from an initial state of %s', (initial, up) => {
+    const pools = { web: { backends: backends(['a']), health: { path: '/', initial } } };
+    expect(linesOf({ pools }, {}, {})('backend_up').map((line) => line.at(-1))).toEqual([up]);
+  });
+
   it('take `up` from active health checks, and from passive ones only in a pool without', () => {
     const pools = {
       probed: { backends: backends(['a', 'b']), health: { path: '/' } },
@@ -82,7 +90,11 @@ describe('the metrics', () => {
     };
     const ejected = { failures: 1, failedAt: 0, ejectedUntil: 1 };
     const passiveHealth = ['probed/a', 'web/a'].map((name) => [name, ejected] as const);
-    const of = linesOf({ pools }, { passiveHealth }, { isUnhealthy: (_, id) => id === 'b' });
+    const of = linesOf(
+      { pools },
+      { passiveHealth },
+      { probedHealthOf: (_, id) => (id === 'b' ? { state: 'unhealthy', since: 0, reason: '' } : null) },
+    );
     const values = (name: string) =>
       of(name)
         .map((line) => line.at(-1))

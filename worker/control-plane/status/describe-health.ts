@@ -3,10 +3,11 @@
 // even if a vantage's monitor does not respond.
 
 import type { BackendHealth, Health } from '../../../core/api/status.ts';
-import type { Backend, Config, Pool } from '../../../core/config/schema/schema.ts';
-import { holdOf, initialHealthOf, isDiscovered } from '../../../core/discovery/discovered-backends.ts';
+import type { Backend, Config } from '../../../core/config/schema/schema.ts';
+import { holdOf, isDiscovered } from '../../../core/discovery/discovered-backends.ts';
 import type { SharedEjection } from '../../../core/load-balancing/shared/protocol.ts';
-import { type PassiveHealth, whyDown } from '../../../core/metrics/passive-health.ts';
+import type { PassiveHealth } from '../../../core/metrics/passive-health.ts';
+import { reportedHealth } from '../../../core/metrics/reported-health.ts';
 import type { HealthStatus } from '../../../durable-objects/interfaces/directory.ts';
 import type { BackendProbeState } from '../../../durable-objects/interfaces/health-monitor.ts';
 import { asTime } from '../../api/instants.ts';
@@ -35,9 +36,7 @@ export function poolHealth(
         const healthStatus = Object.hasOwn(healthStatuses, backend.id)
           ? healthStatuses[backend.id]
           : undefined;
-        const health = pool.health
-          ? healthFromProbes(initialHealthOf(backend, pool.health), healthStatus)
-          : healthFromRequests(passiveOf(backend.id));
+        const health = reportedHealth(pool, backend, healthStatus, passiveOf(backend.id));
         const { availability, ejectedUntil } = viewOf(backend);
         const hold = holdOf(backend);
         const sharedEjection = sharedEjectionOf(backend.id);
@@ -45,6 +44,7 @@ export function poolHealth(
           backend.id,
           {
             ...withPassiveCheckReason(health, probes, backend.id),
+            epoch: (pool.health && healthStatus?.epoch) ?? 0,
             sinceTime: health.since === null ? null : asTime(health.since),
             administrative: backend.state,
             vantages: Object.fromEntries(probes.map(([name, seen]) => [name, vantage(seen, backend.id)])),
@@ -60,21 +60,6 @@ export function poolHealth(
       }),
     ),
   };
-}
-
-function healthFromRequests(passive: PassiveHealth | undefined) {
-  const why = whyDown(passive);
-  const state = why === null ? ('unknown' as const) : ('unhealthy' as const);
-  return { state, since: null, epoch: 0, reason: why ?? 'no health check' };
-}
-
-function healthFromProbes(
-  initial: NonNullable<Pool['health']>['initial'],
-  healthStatus: HealthStatus | undefined,
-) {
-  if (!healthStatus) return { state: initial, since: null, epoch: 0, reason: 'no result yet' };
-  const { state, since, epoch, reason } = healthStatus;
-  return { state, since, epoch, reason };
 }
 
 /** Adds to the reason that traffic replaced probes, which explains a last probe that is older than the interval. */

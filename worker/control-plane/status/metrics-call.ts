@@ -54,7 +54,7 @@ export const METRICS_CALL: Operation = operation({
       isDiskFull: active.some(isFullDisk),
       nowMs,
       config: { ...snapshot.config, version: snapshot.version },
-      isUnhealthy: (pool, backend) => healthStatusOf(snapshot, pool, backend)?.state === 'unhealthy',
+      probedHealthOf: (pool, backend) => healthStatusOf(snapshot, pool, backend),
       ...shards,
       backup,
     });
