@@ -3,15 +3,8 @@
 import type { PlatformFailure } from './platform-failure.ts';
 import type { TransportLimits } from './transport.ts';
 
-/** No application has a handler for this, and no cache stores it. A proxy should answer it itself (RFC 9110 §7.6.2). */
-export const REACHABILITY_CHECK = {
-  method: 'OPTIONS',
-  path: '/.well-known/roundel-reachability',
-  fields: [
-    ['max-forwards', '0'],
-    ['user-agent', 'roundel-reachability/1'],
-  ],
-} as const;
+/** No application has a handler for an OPTIONS request of this path, and no cache stores it. */
+export const REACHABILITY_PATH = '/.well-known/roundel-reachability';
 
 export type CheckResult = PlatformFailure | 'responded' | 'silent';
 

@@ -5,6 +5,7 @@ import { requestPathProblem } from '../../core/config/values/field-rules.ts';
 import type { OriginUrl } from '../../core/config/values/origin-url.ts';
 import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import { resolveReference } from '../../core/http/url/resolve-reference.ts';
+import { ownFields } from '../../core/origins/own-fields.ts';
 import type { TransportLimits } from '../../core/origins/transport.ts';
 import type { ProbeResponse } from './check-response.ts';
 import type { ProbeAddress } from './probe-address.ts';
@@ -35,11 +36,9 @@ export async function requestCheck(
   const parsed = parseOriginUrl(backend.url);
   if (!parsed.ok) throw new Error(`Cannot check ${backend.url}: it ${parsed.message}`);
   const origin = parsed.url;
-  const headers = new Map([
-    ['user-agent', 'roundel-health/1'],
-    ['roundel-vantage', vantage],
-  ]);
-  for (const [name, value] of Object.entries(check.headers)) headers.set(name.toLowerCase(), value);
+  const configured = { 'roundel-vantage': vantage, ...check.headers };
+  const fields = Object.entries(configured).map(([name, value]) => [name.toLowerCase(), value] as const);
+  const headers = new Map(ownFields('probe', fields, configured));
   const host = headers.get('host') ?? backend.hostHeader;
   headers.delete('host');
   const wantsBody = check.expect.body !== undefined;

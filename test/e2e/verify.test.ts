@@ -29,7 +29,7 @@ beforeAll(async () => {
     world: 'plain',
     entry: 'test/support/faulty-worker.ts',
     mocks: 2,
-    env: { ROUNDEL_READ_TOKEN: 'read-token', ROUNDEL_PURGE_TOKEN: 'purge-token' },
+    env: { ROUNDEL_READ_TOKEN: 'read-token', ROUNDEL_PURGE_TOKEN: 'purge-token', ORIGIN_KEY: 'origin-key' },
     config: ([a]) => configWith([{ id: 'a', url: a?.url ?? '' }]),
   });
 });
@@ -51,6 +51,21 @@ async function withConfig(config: ConfigDocument, test: () => Promise<void>): Pr
 }
 
 describe('a working deployment', () => {
+  it("tests a backend with the route's headers, which its guard may ask for", async () => {
+    const setHeaders = { 'X-Key': { secret: 'ORIGIN_KEY' }, 'X-Scheme': { template: '{scheme}' } };
+    const routes = [{ id: 'all', pool: 'web', request: { setHeaders } }];
+    await withConfig({ ...configWith([backendA()]), routes }, async () => {
+      product.origins[0]?.reset();
+      await verify();
+      const sent = product.origins[0]?.ledger
+        .entries()
+        .map(({ fields }) =>
+          fields.flatMap(([name, value]) => (/^x-(key|scheme)$/i.test(name) ? value : [])).join(),
+        );
+      expect([...new Set(sent)]).toEqual(['origin-key,http']);
+    });
+  });
+
   it('passes every check, and keeps its configuration, keys, cached pages and metrics', async () => {
     const { api, origins } = product;
     const cachedPage = async () => {

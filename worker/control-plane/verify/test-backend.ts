@@ -3,6 +3,8 @@
 // nor the metrics.
 
 import type { BackendTest } from '../../../core/api/verify.ts';
+import { SecretResolver } from '../../../core/config/values/resolve-secret.ts';
+import { isSecretReference } from '../../../core/formats/secret-reference.ts';
 import { hasDirective, parseCacheControl } from '../../../core/http/caching/cache-control.ts';
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
@@ -10,12 +12,14 @@ import { isHtml } from '../../../core/http/is-html.ts';
 import { anyGlob, isPattern } from '../../../core/matching/glob.ts';
 import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/origins/platform-cache.ts';
 import { newTransportLimits, openMsOf } from '../../../core/origins/transport.ts';
-import { cacheEvidence } from '../../../core/site-rules/forward-auth.ts';
+import { cacheEvidence, serviceHeadersOf } from '../../../core/site-rules/forward-auth.ts';
+import { fillTemplate, type TemplateValues } from '../../../core/site-rules/header-templates.ts';
 import { discard } from '../../../runtime/discard.ts';
 import { isOnCloudflare } from '../../../runtime/on-cloudflare.ts';
 import { within } from '../../../runtime/waiting.ts';
 import { failureOf } from '../../data-plane/origin/attempt.ts';
 import { hostFor, originTarget } from '../../data-plane/origin/origin-target.ts';
+import { ownRequest } from '../../data-plane/origin/own-request.ts';
 import { sendToOrigin } from '../../data-plane/origin/send-to-origin.ts';
 import { directClientIp } from '../../data-plane/request/client-address.ts';
 import { fieldsOf } from '../../data-plane/request/headers.ts';
@@ -127,10 +131,9 @@ async function authCacheOf(given: TestTarget, host: string, path: string): Promi
  * The path of the pool's health check, which is known to be harmless, or else the root of its first route. A path that is a
  * secret is not used, because the result shows the path. `page` is that root, if a route serves it and it is another path.
  */
-function destinationOf({ request, snapshot, pool, backend }: TestTarget) {
-  const routes = snapshot.config.routes.filter(
-    (route) => route.pool === pool.name || route.split?.some((part) => part.pool === pool.name),
-  );
+function destinationOf(tested: TestTarget) {
+  const { request, pool, backend } = tested;
+  const routes = routesOf(tested);
   const named = routes.flatMap(({ match }) => match.hosts ?? []).find((host) => !isPattern(host));
   const { health } = pool.config;
   const rules = { stripPathPrefix: '', addPathPrefix: routes[0]?.request.addPathPrefix ?? '' };
@@ -144,6 +147,27 @@ function destinationOf({ request, snapshot, pool, backend }: TestTarget) {
   return { path, page: isServed && path !== root ? root : null, host: named ?? new URL(request.url).host };
 }
 
+const routesOf = ({ snapshot, pool }: TestTarget) =>
+  snapshot.config.routes.filter(
+    (route) => route.pool === pool.name || route.split?.some((part) => part.pool === pool.name),
+  );
+
+/** What the host's route sets for this pool. Nothing if a secret is missing, which another check reports. */
+function configuredHeadersOf(tested: TestTarget, values: TemplateValues): Record<string, string> {
+  const { edge, snapshot, pool } = tested;
+  const routes = routesOf(tested);
+  const route = routes.find(({ match }) => match.hosts?.includes(values.target.host)) ?? routes[0];
+  const auth = snapshot.config.routes.find(({ forwardAuth }) => forwardAuth?.pool === pool.name)?.forwardAuth;
+  const secrets = new SecretResolver(edge.env);
+  const headers = Object.entries(route?.request.setHeaders ?? serviceHeadersOf(auth)).map(([name, value]) => [
+    name,
+    typeof value === 'string' || isSecretReference(value)
+      ? secrets.text(value, 'header', [name])
+      : fillTemplate(value.template, values),
+  ]);
+  return secrets.problem === null ? Object.fromEntries(headers) : {};
+}
+
 async function get(
   tested: TestTarget,
   host: string,
@@ -152,24 +176,29 @@ async function get(
   without = '',
 ): Promise<Result> {
   const { request, edge, snapshot, pool, backend } = tested;
+  const clientIp = directClientIp(request, fieldsOf(request.headers));
+  const scheme = request.url.startsWith('https:') ? 'https' : 'http';
   const outbound = fieldsToOrigin({
     fields: [
       ['accept', accept],
       ['accept-encoding', 'br, gzip'],
-      ['user-agent', 'roundel-verify'],
     ],
-    clientIp: directClientIp(request, fieldsOf(request.headers)),
+    clientIp,
     connectionIp: '',
     isOnCloudflare: isOnCloudflare(request),
     deployment: snapshot.deployment ?? null,
     isCached: false,
-    scheme: request.url.startsWith('https:') ? 'https' : 'http',
+    scheme,
     host,
     isHostChosen: true,
     trustedProxies: [],
     trustedHeaders: [],
     keyedHeaders: [],
-    setHeaders: {},
+    setHeaders: configuredHeadersOf(tested, {
+      target: { scheme, host },
+      clientIp,
+      requestId: edge.newRequestId(),
+    }),
     removeHeaders: [],
   });
   if (outbound.type === 'loop') throw new Error('Cannot detect a loop in a request without CDN-Loop');
@@ -178,19 +207,18 @@ async function get(
   const controller = new AbortController();
   const failed = (error: string): Result => ({ accept, status: null, error, cache: 'unknown', fields: [] });
   try {
-    const sent = sendToOrigin({
-      // Transports take the method from it, and learn from its `cf` whether they are on Cloudflare.
-      request: new Request(request, { method: 'GET', headers: {}, body: null }),
+    const test = ownRequest('verify', {
+      request,
       backend,
       host: hostFor(pool, backend, host),
       target,
       fields: outbound.fields.filter(([name]) => name !== without),
-      body: null,
+      configured: Object.fromEntries(outbound.fields),
       sentAt: edge.now(),
       signal: controller.signal,
-      isOnce: false,
       openMs: openMsOf(limitMs),
     });
+    const sent = sendToOrigin(test);
     sent.catch(() => {});
     const response = await within(sent, limitMs);
     if (response === null) return failed(`no response headers within ${limitMs} ms`);

@@ -161,6 +161,7 @@ export async function makeAttempt(
       host: hostFor(pool, backend, target.host),
       target: originTarget(target.pathAndQuery, route.request, backend.basePath),
       fields,
+      configured: route.request.setHeaders,
       body: upload?.body ?? body,
       sentAt: startedAt,
       signal,

@@ -84,6 +84,7 @@ async function sendCopy(ctx: RequestContext, pool: RuntimePool, request: Request
       host: hostFor(pool, backend, target.host),
       target: originTarget(target.pathAndQuery, route.request, backend.basePath),
       fields: [...fields, ['roundel-mirror', '1']],
+      configured: route.request.setHeaders,
       body,
       sentAt: requestedAt,
       signal: controller.signal,

@@ -6,19 +6,15 @@ import { openMsOf } from '../../../core/origins/transport.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
 import { hostFor, originTarget } from '../origin/origin-target.ts';
+import { ownRequest } from '../origin/own-request.ts';
 import { withSecrets } from '../origin/secret-headers.ts';
 import { sendToOrigin } from '../origin/send-to-origin.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { tryExtraWork } from './extra-work.ts';
 
 const REQUEST_MS_MAX = 5_000;
-/** Without these, a backend might redirect or refuse a retest before its application sees it. */
-const KEPT_HEADERS = new Set(['cdn-loop', 'via', 'x-forwarded-host', 'x-forwarded-proto']);
 /** An auth service expects to be asked about a request. */
-const ABOUT_HOME_PAGE = [
-  ['x-forwarded-method', 'GET'],
-  ['x-forwarded-uri', '/'],
-] as const;
+const ABOUT_HOME_PAGE = { 'x-forwarded-method': 'GET', 'x-forwarded-uri': '/' };
 
 /** `no-page`: a redirect or a 4xx. `unknown`: no request could be sent, or it has timed out, as it does at a busy backend. */
 export type TestResult = 'passed' | 'no-page' | 'failed' | 'unknown';
@@ -42,9 +38,9 @@ export async function testBackend(
 ): Promise<TestResult> {
   const { state } = backend;
   const { testPages } = pool.state;
-  const fields = testFields(ctx);
+  const fields = withSecrets(ctx, ctx.fields);
   const nowMs = ctx.edge.now();
-  if (fields === null || nowMs < state.retestEndsAt || !tryExtraWork(pool, nowMs, [backend]))
+  if ('code' in fields || nowMs < state.retestEndsAt || !tryExtraWork(pool, nowMs, [backend]))
     return 'unknown';
   // The path of an auth request comes from the configuration.
   const page = ctx.isAuthRequest ? pageOf(ctx) : testPages.choose(pageOf(ctx), hasFailed);
@@ -59,41 +55,33 @@ export async function testBackend(
   return status < 300 || ctx.isAuthRequest ? 'passed' : 'no-page';
 }
 
-/** Null if a secret is missing. */
-function testFields(ctx: RequestContext): Fields | null {
-  const configured = Object.keys(ctx.route.request.setHeaders).map((name) => name.toLowerCase());
-  const kept = ctx.fields.filter(([name]) => KEPT_HEADERS.has(name) || configured.includes(name));
-  const fields = withSecrets(ctx, ctx.isAuthRequest ? [...kept, ...ABOUT_HOME_PAGE] : kept);
-  return 'code' in fields ? null : fields;
-}
-
 async function send(
-  { request: { url, cf }, edge, forwarded }: RequestContext,
+  { request, edge, forwarded, route, isAuthRequest }: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   { host, path }: Page,
   fields: Fields,
   limitMs: number,
 ): Promise<number | 'failed' | 'unknown'> {
-  const ofPage: Fields = fields.map(([name, value]) => [
-    name,
-    name === 'x-forwarded-host' && value === forwarded.host ? host : value,
-  ]);
+  const about = isAuthRequest ? ABOUT_HOME_PAGE : {};
+  const ofPage: Fields = fields
+    .filter(([name]) => !Object.hasOwn(about, name))
+    .map(([name, value]) => [name, name === 'x-forwarded-host' && value === forwarded.host ? host : value]);
   const controller = new AbortController();
   const timer = setTimeout(() => controller.abort(), limitMs);
   try {
-    const { status, body } = await sendToOrigin({
-      request: new Request(url, cf && { cf }),
+    const retest = ownRequest('retest', {
+      request,
       backend,
       host: hostFor(pool, backend, host),
       target: backend.basePath + path,
-      fields: [...ofPage, ['accept', '*/*'], ['user-agent', 'roundel-retest/1']],
-      body: null,
+      fields: [...ofPage, ...Object.entries<string>(about)],
+      configured: { ...route.request.setHeaders, ...about },
       sentAt: edge.now(),
       signal: controller.signal,
-      isOnce: false,
       openMs: openMsOf(limitMs),
     });
+    const { status, body } = await sendToOrigin(retest);
     discard(body);
     return status;
   } catch {

@@ -41,6 +41,8 @@ export interface OriginRequest {
   readonly target: string;
   /** All headers that the origin gets, besides Host and framing. */
   readonly fields: Fields;
+  /** Its keys name those of `fields` that the configuration sets. */
+  readonly configured: object;
   /** The body of `request`, or a copy of it. */
   readonly body: OriginBody;
   /** The current time, epoch ms. */

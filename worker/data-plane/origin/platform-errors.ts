@@ -13,7 +13,7 @@ import {
   type CheckResult,
   confirmedFailure,
   needsCheck,
-  REACHABILITY_CHECK,
+  REACHABILITY_PATH,
   recordCheck,
   showsDown,
 } from '../../../core/origins/relayed-error.ts';
@@ -21,6 +21,7 @@ import { adviceOnHost, hostnameOf, isAddress } from '../../../core/origins/trans
 import { discard } from '../../../runtime/discard.ts';
 import { hasRelay } from './native-websocket.ts';
 import type { OriginRequest, OriginResponse } from './origin-message.ts';
+import { ownRequest } from './own-request.ts';
 
 export type Sender = (origin: OriginRequest) => Promise<OriginResponse>;
 
@@ -86,27 +87,17 @@ function claimOf(reply: Reply, origin: OriginRequest): PlatformFailure | null {
 
 /** Rejects only if the attempt is aborted. */
 async function check(origin: OriginRequest, send: Sender): Promise<CheckResult> {
-  const { request, backend, host, sentAt, signal, openMs } = origin;
-  const { method, path, fields } = REACHABILITY_CHECK;
+  const { backend, sentAt, signal, openMs } = origin;
+  const target = backend.basePath + REACHABILITY_PATH;
   const controller = new AbortController();
   const abort = () => controller.abort();
   const timer = setTimeout(abort, openMs);
   signal.addEventListener('abort', abort);
   let result: CheckResult;
   try {
-    const reply = await send({
-      request: new Request(request.url, { method }),
-      backend,
-      host,
-      target: backend.basePath + path,
-      // If the backend leads back to this edge, the check must be recognized as a loop too.
-      fields: [...fields, ...origin.fields.filter(([name]) => name === 'cdn-loop' || name === 'via')],
-      body: null,
-      sentAt,
-      signal: controller.signal,
-      isOnce: false,
-      openMs,
-    }).catch(asReply);
+    const reply = await send(
+      ownRequest('reachability', { ...origin, target, signal: controller.signal }),
+    ).catch(asReply);
     discardBody(reply);
     result = claimOf(reply, origin) ?? 'responded';
   } catch {
