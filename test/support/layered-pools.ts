@@ -8,6 +8,7 @@ import type { SelectionLayers } from '../../core/load-balancing/selection/select
 import type { SelectableBackend, SelectionInput } from '../../core/load-balancing/selection/skip-reasons.ts';
 import { BALANCERS } from '../../core/load-balancing/strategies/create-balancer.ts';
 import { type Random, seededRandom } from '../../core/random.ts';
+import { availabilitiesOf, type Overrides } from './availabilities.ts';
 
 export const HASHING = ['consistent-hash', 'maglev', 'rendezvous'] as const;
 export const ALL_TYPES = Object.keys(BALANCERS);
@@ -62,18 +63,18 @@ export function layered(pool: LayeredPool) {
     hashSeed: 0,
     random,
   };
-  const query = (key: string, overrides: Partial<SelectionInput> = {}): SelectionInput => ({
+  const query = (key: string, overrides: Overrides = {}): SelectionInput => ({
     balancer: first.balancer,
     backends,
     key: first.balancer.usesKey ? key : '',
     pool: { inFlight: pool.inFlight ?? ((index) => backends[index]?.inFlight ?? 0) },
-    healthOf: (index) => backends[index]?.health ?? 'unknown',
+    availabilityOf: availabilitiesOf(backends, overrides),
     tried: [],
     layers,
     ...overrides,
   });
   /** Returns the backend's index, or −1 if none is available. */
-  const pick = (key: string, overrides: Partial<SelectionInput> = {}): number => {
+  const pick = (key: string, overrides: Overrides = {}): number => {
     const selection = selectBackend(query(key, overrides));
     return selection.type === 'backend' ? selection.backend : -1;
   };

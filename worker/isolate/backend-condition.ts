@@ -13,19 +13,22 @@ import { inFlightAt } from './backend-state.ts';
 import type { EdgeSnapshot } from './edge-snapshot.ts';
 import type { RuntimeBackend, RuntimePool } from './runtime-pool.ts';
 
-/** O(1), or O(n) under a shared ejection. */
+/** O(1), or O(n) under a shared ejection. Service discovery may give the backend another `config` for one request. */
 export const availabilityOf = (
   snapshot: EdgeSnapshot,
   pool: RuntimePool,
   backend: RuntimeBackend,
   nowMs: number,
-): Availability => availability(backend.record(), circumstancesOf(snapshot, pool, backend, nowMs), nowMs);
+  config = backend.config,
+): Availability =>
+  availability(backend.record(), circumstancesOf(snapshot, pool, backend, nowMs, config), nowMs);
 
 export function circumstancesOf(
   snapshot: EdgeSnapshot,
   pool: RuntimePool,
-  { id, config, binding, state, transportLimits }: RuntimeBackend,
+  { id, config: configured, binding, state, transportLimits }: RuntimeBackend,
   nowMs: number,
+  config = configured,
 ): Circumstances {
   return {
     config,

@@ -127,7 +127,6 @@ export class PoolRegistry {
       config,
       backends,
       indexes: new Map(backends.map(({ id }, index) => [id, index])),
-      unbound: unboundOf(backends),
       ...choosers,
       viewAt: (nowMs) => ({
         inFlight(backend) {
@@ -173,11 +172,6 @@ export class PoolRegistry {
   }
 }
 
-function unboundOf(backends: readonly RuntimeBackend[]): RuntimePool['unbound'] {
-  const unbound = backends.flatMap(({ binding }, index) => (binding?.type === 'unusable' ? index : []));
-  return unbound.length === 0 ? null : new Set(unbound);
-}
-
 /** O(backends). */
 function inEnvironment(pool: RuntimePool, { region, env = {} }: Environment): RuntimePool {
   const backends = pool.backends.map((backend) =>
@@ -190,7 +184,7 @@ function inEnvironment(pool: RuntimePool, { region, env = {} }: Environment): Ru
     layers: layers && { ...layers, ownRegion: region },
   });
   const others = pool.others && inRegion(pool.others);
-  return { ...pool, ...inRegion(pool), others, backends, unbound: unboundOf(backends) };
+  return { ...pool, ...inRegion(pool), others, backends };
 }
 
 function chooserOf(balancing: Balancing, region: string | null, random: Random): Chooser {

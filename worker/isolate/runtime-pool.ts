@@ -38,8 +38,6 @@ export interface RuntimePool {
   readonly backends: readonly RuntimeBackend[];
   /** The index of each backend, by its id. */
   readonly indexes: ReadonlyMap<string, number>;
-  /** Indexes of the backends whose binding cannot be used; null if there is none. */
-  readonly unbound: ReadonlySet<number> | null;
   readonly balancer: Balancer;
   /**
    * null if the pool uses only its strategy. Else the tiers have their own balancers, and `balancer` is the first of

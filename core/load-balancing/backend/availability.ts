@@ -63,6 +63,10 @@ export interface Availability {
   readonly until: number | null;
   /** It gets new requests, as far as its `limit` allows. */
   readonly isUsable: boolean;
+  /** The setting that keeps new requests away. */
+  readonly setting: 'disabled' | 'draining' | 'zero-weight' | 'no-binding' | null;
+  /** No setting keeps its sticky sessions away. */
+  readonly keepsSessions: boolean;
   /** Why it is only a last resort. */
   readonly doubt: 'unhealthy' | 'ejected' | null;
   /** The limit that forbids any request, even as a last resort. */
@@ -96,6 +100,8 @@ export function availability(record: BackendRecord, known: Circumstances, nowMs:
     cause: (state === 'unhealthy' ? failed?.reason : state === 'ejected' ? ejection?.cause : null) ?? null,
     until: (state === 'circuit-open' ? circuit : state === 'ejected' ? ejection : null)?.until ?? null,
     isUsable: off === null && doubt === null,
+    setting: off,
+    keepsSessions: off !== 'disabled' && known.config?.weight !== 0 && !known.isUnbound,
     doubt,
     limit,
     backlog,
@@ -107,7 +113,7 @@ export function availability(record: BackendRecord, known: Circumstances, nowMs:
   };
 }
 
-function settingAgainst({ config, isUnbound }: Circumstances): AvailabilityState | null {
+function settingAgainst({ config, isUnbound }: Circumstances): Availability['setting'] {
   if (config !== undefined && config.state !== 'active') return config.state;
   return config?.weight === 0 ? 'zero-weight' : isUnbound ? 'no-binding' : null;
 }

@@ -1,7 +1,7 @@
 // Consistent hashing with bounded loads (Mirrokni, Thorup and Zadimoghaddam 2016): of m requests in flight, including
 // the new one, no backend may have more than ⌈c·m/n⌉. The overflow of a hot key goes to its next alternatives. Since
 // c > 1, one backend is always below its bound. With weights, each backend's share of m is that of its weight.
-import { type SelectionInput, softSkipReason } from './skip-reasons.ts';
+import type { SelectionInput } from './skip-reasons.ts';
 
 /** A tolerance for rounding errors in products that should be whole numbers. */
 const ROUNDING = 1e-9;
@@ -22,11 +22,8 @@ export function overBound(
   boundedLoad: number,
 ): (backend: number) => boolean {
   const { backends, pool } = input;
-  const weightOf = (index: number): number => {
-    const backend = backends[index];
-    const isUsable = backend?.state === 'active' && softSkipReason(input, index) === null;
-    return isUsable ? backend.weight : 0;
-  };
+  const weightOf = (index: number): number =>
+    input.availabilityOf(index).isUsable ? (backends[index]?.weight ?? 0) : 0;
   let totalWeight = -1;
   let inFlight = 1;
   return (backend) => {

@@ -15,7 +15,6 @@ import {
   SOFT_SKIP_REASONS,
   type SoftSkipReason,
   skipReasonOf,
-  softSkipReason,
 } from './skip-reasons.ts';
 import { tiersInOrder } from './tiers.ts';
 
@@ -64,7 +63,7 @@ export function healthyShare(input: SelectionInput): {
   input.backends.forEach(({ state, weight }, index) => {
     if (state !== 'active' || weight === 0) return;
     counts.eligible++;
-    if (softSkipReason(input, index) === null) counts.healthy++;
+    if (input.availabilityOf(index).isUsable) counts.healthy++;
   });
   return counts;
 }
@@ -74,13 +73,13 @@ export function hasHealthyChoice(input: SelectionInput): boolean {
   return input.backends.some((_, index) => skipReasonOf(input, index) === null);
 }
 
-export function isPanic(input: SelectionInput): boolean {
+function isPanic(input: SelectionInput): boolean {
   const { healthy, eligible } = healthyShare(input);
   return healthy < eligible * (input.panicThreshold ?? 1);
 }
 
 /** Explains why no backend is left. O(n). */
-export function noBackend(input: SelectionInput): Selection {
+function noBackend(input: SelectionInput): Selection {
   const { backends, pinned } = input;
   if (backends.length === 0) return { type: 'no-backend', reason: 'no-backends' };
   const mayPanic = isPanic(input);
@@ -88,7 +87,7 @@ export function noBackend(input: SelectionInput): Selection {
     ? [{ hard: pinnedSkipReason(input, pinned.index), isUsable: true }]
     : backends.map((_, index) => ({
         hard: hardSkipReason(input, index),
-        isUsable: mayPanic || softSkipReason(input, index) === null,
+        isUsable: mayPanic || input.availabilityOf(index).isUsable,
       }));
   const limits = candidates.flatMap(({ hard, isUsable }) => (isUsable && isLimit(hard) ? [hard] : []));
   const [limit] = limits.includes('at-capacity') ? (['at-capacity'] as const) : limits;
@@ -102,7 +101,7 @@ export function selectPinned(input: SelectionInput): Selection | null {
   const { pinned } = input;
   if (!pinned) return null;
   const isTakeable = pinnedSkipReason(input, pinned.index) === null;
-  const despite = isTakeable ? softSkipReason(input, pinned.index) : null;
+  const despite = isTakeable ? input.availabilityOf(pinned.index).doubt : null;
   if (isTakeable && (despite === null || (pinned.exclusive && !input.isHealthRequired))) {
     return { type: 'backend', backend: pinned.index, reason: 'pinned', despite };
   }

@@ -1,8 +1,7 @@
 // Records one real backend selection for the `explain` diagnostics: the backends that it checked, in order, and the
 // results. Nothing is computed a second time, so the record is correct even for strategies that choose at random.
-import type { Candidate, ExplainedTier } from './explain-selection.ts';
 import type { Selection } from './select-backend.ts';
-import type { Tier } from './selection-layers.ts';
+import type { SelectionLayers, Tier, TierState } from './selection-layers.ts';
 import {
   type Deferral,
   pinnedSkipReason,
@@ -11,7 +10,46 @@ import {
   type SkipReason,
   skipReasonOf,
 } from './skip-reasons.ts';
-import { tierStates } from './tiers.ts';
+import { tierStates, tiersInOrder } from './tiers.ts';
+
+/** One line of `explain`. */
+export interface Candidate {
+  /** Index into `backends`. */
+  readonly backend: number;
+  /**
+   * 1 = the strategy's first choice; null if the strategy leaves the backend out (weight 0), or a real selection did
+   * not reach it.
+   */
+  readonly order: number | null;
+  /** The strategy's own measure of the backend for this key, or null. */
+  readonly score: number | null;
+  /** True if a request may be sent there, now or as a last resort. */
+  readonly accepted: boolean;
+  /**
+   * `not-pinned`: the client belongs to another backend and may use no other. `not-reached`: a real selection ended
+   * before it came to this one. A deferral can be accepted, if no other backend of the tier is free.
+   */
+  readonly reason:
+    | 'healthy'
+    | 'pinned'
+    | 'last-resort'
+    | 'not-pinned'
+    | 'not-reached'
+    | SkipReason
+    | Deferral;
+}
+
+export interface ExplainedTier extends TierState {
+  /** True if the request starts with this tier. */
+  readonly isHome: boolean;
+}
+
+export interface ExplainedSelection {
+  readonly candidates: readonly Candidate[];
+  readonly selection: Selection;
+  /** In order of preference; empty if the pool has only one. */
+  readonly tiers: readonly ExplainedTier[];
+}
 
 export class SelectionRecord implements SelectionLog {
   readonly #input: SelectionInput;
@@ -20,19 +58,13 @@ export class SelectionRecord implements SelectionLog {
   readonly #checked = new Map<number, SkipReason | Deferral | null>();
   #tiers: readonly Tier[] = [];
 
-  /**
-   * Create it before the selection, because taking a turn changes the scores. O(n), for hash strategies O(points).
-   */
+  /** Create it before the selection, because taking a turn changes the scores. O(n), for hash strategies O(points). */
   constructor(input: SelectionInput) {
     this.#input = input;
     const { backends, balancer, key, layers, pool } = input;
     const balancers = layers ? layers.tiers.map((tier) => tier.balancer) : [balancer];
     const scores = balancers.map((one) => one.scores(key, pool));
-    this.#scores = backends.map((_, index) => {
-      for (const ofOne of scores)
-        if (ofOne[index] !== null && ofOne[index] !== undefined) return ofOne[index];
-      return null;
-    });
+    this.#scores = backends.map((_, index) => scores.flatMap((all) => all[index] ?? [])[0] ?? null);
   }
 
   recordCandidate(backend: number, found: SkipReason | Deferral | null): void {
@@ -44,7 +76,21 @@ export class SelectionRecord implements SelectionLog {
     this.#tiers = tiers;
   }
 
-  /** As in `explainSelection`; empty if the pool has only one. O(n). */
+  has(backend: number): boolean {
+    return this.#checked.has(backend);
+  }
+
+  /** The selection for a pinned client has put them in no order. */
+  tiersInOrder(layers: SelectionLayers): readonly Tier[] {
+    if (this.#tiers.length === 0) this.#tiers = tiersInOrder(this.#input, layers);
+    return this.#tiers;
+  }
+
+  /** Call it before anything changes. O(n). */
+  explain(selection: Selection): ExplainedSelection {
+    return { candidates: this.candidates(selection), selection, tiers: this.tiers() };
+  }
+
   tiers(): readonly ExplainedTier[] {
     const { layers } = this.#input;
     if (!layers || layers.tiers.length === 1) return [];
@@ -52,10 +98,7 @@ export class SelectionRecord implements SelectionLog {
     return tierStates(this.#input, layers).map((state) => ({ ...state, isHome: state.tier === home }));
   }
 
-  /**
-   * The candidates of the selection that was just made; call it before anything changes. First those that were checked,
-   * in order, then those that were not reached. With the same words as `explainSelection`. O(n).
-   */
+  /** First those that were checked, in order, then those that were not reached. */
   candidates(selection: Selection): readonly Candidate[] {
     const taken = selection.type === 'backend' ? selection.backend : null;
     const checked = [...this.#checked.keys()];
@@ -93,9 +136,4 @@ export class SelectionRecord implements SelectionLog {
   }
 }
 
-const ACCEPTED: ReadonlySet<Candidate['reason']> = new Set([
-  'healthy',
-  'pinned',
-  'last-resort',
-  'not-reached',
-]);
+const ACCEPTED = new Set<Candidate['reason']>(['healthy', 'pinned', 'last-resort', 'not-reached']);

@@ -1,7 +1,7 @@
 // The input of backend selection, and the reasons for which it skips a backend. Hard reasons (state, limits, earlier
 // attempts) always apply; soft ones (health) may be ignored as a last resort. If there are several reasons, the first
 // one is reported.
-import type { HealthState } from '../health/health.ts';
+import type { Availability } from '../backend/availability.ts';
 import type { Balancer, BalancerBackend, PoolView } from '../strategies/balancer.ts';
 import type { SelectionLayers, Tier } from './selection-layers.ts';
 
@@ -12,19 +12,13 @@ export interface SelectableBackend extends BalancerBackend {
 }
 
 /** The backend has reached `maxInFlight`, or its circuit is open. */
-export type LimitSkipReason = 'at-capacity' | 'circuit-open';
+export type LimitSkipReason = NonNullable<Availability['limit']>;
 /** Backends skipped for these reasons are not even tried as a last resort. */
-export type HardSkipReason = StateSkipReason | LimitSkipReason;
-type StateSkipReason =
-  | 'disabled'
-  | 'draining'
-  | 'zero-weight'
-  | 'no-binding'
+export type HardSkipReason =
+  | NonNullable<Availability['setting' | 'limit']>
   | 'already-tried'
   | 'takes-everything';
-/**
- * These may be tried as a last resort, in this order: failures seen by one isolate weigh less than an unhealthy status.
- */
+/** These may be tried as a last resort, in this order: failures seen by one isolate weigh less than an unhealthy status. */
 export const SOFT_SKIP_REASONS = ['ejected', 'unhealthy'] as const;
 export type SoftSkipReason = (typeof SOFT_SKIP_REASONS)[number];
 /** Why a candidate was passed over. */
@@ -55,16 +49,11 @@ export interface SelectionInput {
   /** Made from the strategy's list of keys; empty if the request has none of them. */
   readonly key: string;
   readonly pool: PoolView;
-  /** Health status by backend index; `unknown` counts as healthy. */
-  readonly healthOf: (backend: number) => HealthState;
-  /** By backend index: true if this isolate has ejected it because of failures. Default: none. */
-  readonly isEjected?: (backend: number) => boolean;
-  /** By backend index: the limit that forbids one more request now. Default: none. */
-  readonly limitOf?: (backend: number) => LimitSkipReason | null;
-  /** By backend index: whether requests are queueing there, and whether it answers none. Default: neither. */
-  readonly backlogOf?: ((backend: number) => 'none' | 'moving' | 'silent') | null;
-  /** Indexes of the backends whose binding cannot be used. Default: none. */
-  readonly unbound?: ReadonlySet<number> | null;
+  readonly availabilityOf: (backend: number) => Availability;
+  /** False if silence counts against no backend. Default true. */
+  readonly skipsSilent?: boolean;
+  /** The strategy treats all weights above 0 alike. Default false. */
+  readonly ignoresWeights?: boolean;
   /** Preferred to all others, even while it drains. Default: none. */
   readonly pinned?: Pinned | null;
   /** Tiers, load bound and slow start. If present, the balancers of its tiers are used, not `balancer`. */
@@ -88,37 +77,19 @@ export interface SelectionInput {
 }
 
 /** The reason for which a backend may not be tried at all, or null. O(1). */
-export function hardSkipReason(input: SelectionInput, index: number): HardSkipReason | null {
-  return stateSkipReason(input, index, false) ?? input.limitOf?.(index) ?? null;
-}
-
-/** Like `hardSkipReason`, for the backend that the client is pinned to, which may be draining. O(1). */
-export function pinnedSkipReason(input: SelectionInput, index: number): HardSkipReason | null {
-  return stateSkipReason(input, index, true) ?? input.limitOf?.(index) ?? null;
-}
-
-/** Reasons other than limits. */
-function stateSkipReason(
-  { backends, unbound, tried, isRefused }: SelectionInput,
+export function hardSkipReason(
+  input: SelectionInput,
   index: number,
-  mayDrain: boolean,
-): StateSkipReason | null {
-  const backend = backends[index];
-  if (!backend) throw new Error(`Cannot evaluate backend ${index} of a pool: it has ${backends.length}`);
-  if (backend.state === 'disabled') return 'disabled';
-  if (backend.state === 'draining' && !mayDrain) return 'draining';
-  if (backend.weight === 0) return 'zero-weight';
-  if (unbound?.has(index)) return 'no-binding';
-  if (tried.includes(index)) return 'already-tried';
-  return isRefused && backend.refuses === false ? 'takes-everything' : null;
+  isPinned = false,
+): HardSkipReason | null {
+  const { setting, keepsSessions, limit } = input.availabilityOf(index);
+  if (setting !== null && !(isPinned && keepsSessions)) return setting;
+  if (input.tried.includes(index)) return 'already-tried';
+  return input.isRefused && input.backends[index]?.refuses === false ? 'takes-everything' : limit;
 }
 
-/** Returns `unhealthy` or `ejected` if either applies to the backend, even if this request has tried it. O(1). */
-export function softSkipReason(input: SelectionInput, index: number): SoftSkipReason | null {
-  // Without its binding it must not count as healthy for tiers and panic.
-  if (input.healthOf(index) === 'unhealthy' || input.unbound?.has(index)) return 'unhealthy';
-  return input.isEjected?.(index) ? 'ejected' : null;
-}
+export const pinnedSkipReason = (input: SelectionInput, index: number): HardSkipReason | null =>
+  hardSkipReason(input, index, true);
 
 /** The first reason against the backend, or null. O(1); O(n) if it is silent. */
 export function skipReasonOf(input: SelectionInput, index: number): SkipReason | null {
@@ -126,19 +97,22 @@ export function skipReasonOf(input: SelectionInput, index: number): SkipReason |
 }
 
 const ownSkipReason = (input: SelectionInput, index: number): SkipReason | null =>
-  hardSkipReason(input, index) ?? softSkipReason(input, index);
+  hardSkipReason(input, index) ?? input.availabilityOf(index).doubt;
 
 /**
  * A silent backend may be frozen or just busy, so it is skipped only where that is right in both cases: if the request
- * could as well have gone to a peer, and that peer has no backlog. A hash key or a fixed order rules that out.
+ * could as well have gone to a peer, and that peer has no backlog. A hash key or a fixed order rules that out. So does a
+ * peer of lower weight, which slow pages would give far more than its share.
  */
 function givesWay(input: SelectionInput, index: number): boolean {
-  const { backlogOf, key, balancer, layers, backends } = input;
-  if (backlogOf?.(index) !== 'silent' || key !== '' || balancer.isSettled) return false;
+  const { availabilityOf, skipsSilent = true, key, balancer, layers, backends } = input;
+  if (!skipsSilent || availabilityOf(index).backlog !== 'silent' || key !== '' || balancer.isSettled)
+    return false;
   const tier = layers?.tiers.find(({ backendIndexes }) => backendIndexes.includes(index));
-  return (tier?.backendIndexes ?? [...backends.keys()]).some(
-    (peer) => backlogOf(peer) === 'none' && ownSkipReason(input, peer) === null,
-  );
+  const peers = (tier?.backendIndexes ?? [...backends.keys()]).filter((peer) => !ownSkipReason(input, peer));
+  const isLighter = (peer: number) => (backends[peer]?.weight ?? 0) < (backends[index]?.weight ?? 0);
+  if (!input.ignoresWeights && peers.some(isLighter)) return false;
+  return peers.some((peer) => availabilityOf(peer).backlog === 'none');
 }
 
 export function isLimit(reason: string | null): reason is LimitSkipReason {

@@ -5,7 +5,7 @@
 // health, the same keys always leave it first.
 import { keyChance } from '../strategies/key-chance.ts';
 import type { SelectionLayers, Tier, TierState } from './selection-layers.ts';
-import { type SelectionInput, softSkipReason } from './skip-reasons.ts';
+import type { SelectionInput } from './skip-reasons.ts';
 
 /** Different from the strategies' seeds, so that each of them gets an even sample of the keys. */
 const TIER_SEED = 0x71e25;
@@ -79,7 +79,7 @@ function healthyRatio(input: SelectionInput, { backendIndexes }: Tier): number |
     const backend = input.backends[index];
     if (backend?.state !== 'active' || backend.weight === 0) continue;
     eligible += backend.weight;
-    if (softSkipReason(input, index) === null) healthy += backend.weight;
+    if (input.availabilityOf(index).isUsable) healthy += backend.weight;
   }
   return eligible === 0 ? null : healthy / eligible;
 }

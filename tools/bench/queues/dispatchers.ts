@@ -1,8 +1,11 @@
 // The simulated edges. Each sees only its own requests and chooses with the product's own code: strategy, ejections,
 // health status, slow start and bounded load.
+
 import { outlierSchema } from '../../../core/config/schema/outlier-schema.ts';
 import type { AttemptOutcome } from '../../../core/load-balancing/attempts/attempt-outcome.ts';
 import { LoadMeter } from '../../../core/load-balancing/attempts/load-meter.ts';
+import { availability } from '../../../core/load-balancing/backend/availability.ts';
+import { NEW_RECORD } from '../../../core/load-balancing/backend/record.ts';
 import { OutlierDetector } from '../../../core/load-balancing/health/outlier-detector.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
 import { strategyAfterRefusal } from '../../../core/load-balancing/selection/refusal-strategy.ts';
@@ -51,6 +54,7 @@ type MutableQuery = { -readonly [K in keyof SelectionInput]: SelectionInput[K] }
 
 /** The product's defaults. */
 const OUTLIER = outlierSchema.parse({});
+const UP = availability(NEW_RECORD, {}, 0);
 const READS_LATENCY = 'peak-ewma';
 const MAX_SHARE = 1.1;
 const OVERPROVISIONING = 1.4;
@@ -127,12 +131,15 @@ function createDispatcher(
     backends,
     key: '',
     pool,
-    healthOf: (index) => healthStatuses.of(ids[index] as string)?.state ?? 'unknown',
+    availabilityOf(index) {
+      const id = ids[index] as string;
+      if (!(mayFail && isEjected(index)) && isUsable(id)) return UP;
+      return availability(outliers.records.of(id), { probes: healthStatuses.of(id) ?? null }, clock.nowMs);
+    },
     layers,
     panicThreshold: 0.5,
     tried: [],
   };
-  if (mayFail) query.isEjected = isEjected;
   const queryForOthers: MutableQuery = {
     ...query,
     balancer: tiersForOthers[0]?.balancer ?? balancer,

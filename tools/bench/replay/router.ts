@@ -1,8 +1,11 @@
 // Finds where a configuration sends a logged request while all backends are healthy and idle: the route, the pool
 // after a traffic split, and the backend. It uses the product's own code.
+
 import { hasPool, planRewrite } from '../../../core/config/routing/rewrite-plan.ts';
 import { compileRoutes, type RouteTable } from '../../../core/config/routing/route-table.ts';
 import type { Config, Pool, Route } from '../../../core/config/schema/schema.ts';
+import { type Availability, availability } from '../../../core/load-balancing/backend/availability.ts';
+import { NEW_RECORD } from '../../../core/load-balancing/backend/record.ts';
 import { divideIntoTiers } from '../../../core/load-balancing/selection/divide-into-tiers.ts';
 import { selectBackend } from '../../../core/load-balancing/selection/select-backend.ts';
 import type { Tier } from '../../../core/load-balancing/selection/selection-layers.ts';
@@ -58,6 +61,7 @@ function replayedPool(config: Pool, random: Random): ReplayedPool {
         )(null);
   const balancer = plain[0]?.balancer;
   if (!balancer) throw new Error('Cannot replay a pool without tiers');
+  const availabilities = backends.map((config) => availability(NEW_RECORD, { config }, 0));
   const selecting = (tiers: readonly Tier[]) => (key: string) => {
     const layers = { tiers, overprovisioning, boundedLoad, warmthOf: null, hashSeed, random };
     const selection = selectBackend({
@@ -65,7 +69,7 @@ function replayedPool(config: Pool, random: Random): ReplayedPool {
       backends,
       key,
       pool: IDLE,
-      healthOf: () => 'healthy',
+      availabilityOf: (index) => availabilities[index] as Availability,
       layers: tiers.length > 1 || hotShare > 0 ? layers : null,
       tried: [],
     });

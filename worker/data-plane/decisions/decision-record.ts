@@ -6,7 +6,7 @@ import type { Explained, Explanation } from '../../../core/api/explain.ts';
 import type { MissDiagnosis } from '../../../core/cache/storing/diagnose-miss.ts';
 import type { PassedOver } from '../../../core/config/routing/route-table.ts';
 import type { AttemptRecord } from '../../../core/load-balancing/attempts/attempt-journal.ts';
-import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
+import type { ExplainedSelection } from '../../../core/load-balancing/selection/selection-record.ts';
 import { notCachedRequest } from '../../../core/metrics/traffic-reports.ts';
 import { redactPathsIn } from '../../../core/text/redact-url.ts';
 import type { KeptExplanation } from '../../../durable-objects/interfaces/telemetry.ts';

@@ -7,7 +7,7 @@ import type { SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { isDiscovered } from '../../../core/discovery/discovered-backends.ts';
 import type { Target } from '../../../core/http/url/target.ts';
-import type { Candidate, ExplainedTier } from '../../../core/load-balancing/selection/explain-selection.ts';
+import type { Candidate, ExplainedTier } from '../../../core/load-balancing/selection/selection-record.ts';
 import { shardOfKey } from '../../../core/sharding/key-owners.ts';
 import { slotOfKey } from '../../../core/sharding/slot-map.ts';
 import type { EdgeSnapshot } from '../../isolate/edge.ts';

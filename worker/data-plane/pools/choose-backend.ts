@@ -2,17 +2,19 @@
 // key, each backend's health and limits, the client's affinity, and the backends that were already tried. It reserves
 // nothing; attempts/permit.ts does.
 
+import { UNWEIGHTED } from '../../../core/config/values/strategy-types.ts';
 import { selectableBackends } from '../../../core/discovery/selectable-backends.ts';
 import type { Availability } from '../../../core/load-balancing/backend/availability.ts';
-import { SLOW_MS } from '../../../core/load-balancing/backend/timers.ts';
 import { skipsSilent } from '../../../core/load-balancing/health/evidence.ts';
-import type { ExplainedSelection } from '../../../core/load-balancing/selection/explain-selection.ts';
 import {
   healthyShare,
   type Selection,
   selectBackend,
 } from '../../../core/load-balancing/selection/select-backend.ts';
-import { SelectionRecord } from '../../../core/load-balancing/selection/selection-record.ts';
+import {
+  type ExplainedSelection,
+  SelectionRecord,
+} from '../../../core/load-balancing/selection/selection-record.ts';
 import {
   type Pinned,
   type SelectionInput,
@@ -53,11 +55,7 @@ export type Choice =
 
 /** Records choices (decision-record.ts). */
 export interface ChoiceRecord {
-  backendChosen(
-    pool: RuntimePool,
-    choice: Pick<ExplainedSelection, 'candidates' | 'tiers' | 'selection'>,
-    at: number,
-  ): void;
+  backendChosen(pool: RuntimePool, choice: ExplainedSelection, at: number): void;
 }
 
 export interface Panic {
@@ -97,11 +95,7 @@ function selectAndRecord(
 ): Selection {
   const trace = new SelectionRecord(input);
   const selection = selectBackend({ ...input, record: trace });
-  record.backendChosen(
-    pool,
-    { candidates: trace.candidates(selection), tiers: trace.tiers(), selection },
-    nowMs,
-  );
+  record.backendChosen(pool, trace.explain(selection), nowMs);
   return selection;
 }
 
@@ -124,17 +118,15 @@ export function selectionInput(
     pool.config.fallbackPool !== undefined &&
     !backends.some((_, index) => availabilityAt(index).isUsable) &&
     isRestarting(ctx.snapshot, pool, nowMs);
-  const mayBeSilent = nowMs - pool.state.waitingAt < SLOW_MS && skipsSilent(pool.config.outlier);
   return {
     balancer,
     backends: selectable,
     key: balancer.usesKey ? strategyKey(ctx, pool.config.strategy.key) : '',
     pool: pool.viewAt(nowMs),
-    healthOf: (index) => (availabilityAt(index).doubt === 'unhealthy' ? 'unhealthy' : 'healthy'),
-    isEjected: (index) => availabilityAt(index).doubt === 'ejected',
-    limitOf: (index) => availabilityAt(index).limit,
-    backlogOf: mayBeSilent ? (index) => availabilityAt(index).backlog : null,
-    unbound: pool.unbound,
+    availabilityOf:
+      selectable === backends ? availabilityAt : availabilitiesOf(ctx.snapshot, pool, nowMs, selectable),
+    skipsSilent: skipsSilent(pool.config.outlier),
+    ignoresWeights: UNWEIGHTED.includes(balancer.type),
     pinned: affinity?.pool.name === pool.name ? affinity.pinned : preferredIn(pool, selectable, ctx),
     layers: layers && selectionLayers(ctx, pool, layers, nowMs),
     panicThreshold: ctx.isAuthRequest || awaitsRecovery ? 0 : pool.config.panic.threshold,
@@ -149,12 +141,13 @@ function availabilitiesOf(
   snapshot: EdgeSnapshot,
   pool: RuntimePool,
   nowMs: number,
+  configs: readonly RuntimeBackend['config'][] = [],
 ): (index: number) => Availability {
   let lastIndex = -1;
   let last: Availability;
   return (index) => {
     if (index !== lastIndex)
-      last = availabilityOf(snapshot, pool, pool.backends[index] as RuntimeBackend, nowMs);
+      last = availabilityOf(snapshot, pool, pool.backends[index] as RuntimeBackend, nowMs, configs[index]);
     lastIndex = index;
     return last;
   };

@@ -116,9 +116,10 @@ export function fallbackInUse(
   const mayStay = affinity.onUnavailable === 'none' || backends.some(({ state }) => state === 'draining');
   if (affinity.type === 'cookie' && mayStay && cookieValue(ctx.received, affinity.name) !== '') return null;
   // A pool that is only full is not down, and waiting for a fetch that it is working on takes none of its capacity.
-  const input = selectionInput(ctx, pool, [], nowMs);
-  const limitOf = (index: number) => (input.limitOf?.(index) === 'circuit-open' ? 'circuit-open' : null);
-  if (hasHealthyChoice({ ...input, limitOf }) || isRestarting(ctx.snapshot, pool, nowMs)) return null;
+  const { availabilityOf } = selectionInput(ctx, pool, [], nowMs);
+  const isUp = (index: number) =>
+    availabilityOf(index).isUsable && availabilityOf(index).limit !== 'circuit-open';
+  if (backends.some((_, index) => isUp(index)) || isRestarting(ctx.snapshot, pool, nowMs)) return null;
   return fallbackAfter(edge, ctx, pool, [], nowMs)?.pool.name ?? null;
 }
 

@@ -17,6 +17,7 @@ import type {
 import type { Balancer, PoolView } from '../../../../../core/load-balancing/strategies/balancer.ts';
 import { BALANCERS, createBalancer } from '../../../../../core/load-balancing/strategies/create-balancer.ts';
 import { seededRandom } from '../../../../../core/random.ts';
+import { availabilitiesOf, type Overrides } from '../../../../support/availabilities.ts';
 
 const idle: PoolView = { inFlight: () => 0 };
 
@@ -42,12 +43,12 @@ const inListOrder = (backends: readonly Given[]): Balancer => ({
   scores: () => backends.map((_, index) => index / 10),
 });
 
-const queryOf = (backends: readonly Given[], rest: Partial<SelectionInput> = {}): SelectionInput => ({
+const queryOf = (backends: readonly Given[], rest: Overrides = {}): SelectionInput => ({
   balancer: inListOrder(backends),
   backends,
   key: 'key',
   pool: idle,
-  healthOf: (index) => backends[index]?.health ?? 'unknown',
+  availabilityOf: availabilitiesOf(backends, rest),
   tried: [],
   ...rest,
 });
@@ -231,6 +232,13 @@ describe('selectBackend', () => {
   it.each([
     ['disabled', { state: 'disabled' }, {}, 'all-refused'],
     ['of weight 0', { weight: 0 }, {}, 'all-refused'],
+    ['draining, with weight 0', { state: 'draining', weight: 0 }, {}, 'all-refused'],
+    [
+      'draining, without its binding',
+      { state: 'draining' },
+      { isUnbound: (index: number) => index === 1 },
+      'all-refused',
+    ],
     ['tried', {}, { tried: [1] }, 'all-tried'],
     ['at its limit', {}, { limitOf: (index: number) => (index === 1 ? 'at-capacity' : null) }, 'all-limited'],
     ['unhealthy', { health: 'unhealthy' }, {}, null],
@@ -363,7 +371,19 @@ describe('a silent backend', () => {
     backlogOf: (index: number) => all[index] ?? 'none',
   });
 
-  it.each<[string, Partial<SelectionInput>, number]>([
+  it.each([
+    [false, [19, 1], 0],
+    [false, [19, 19, 1], 0],
+    [false, [19, 19, 0], 1],
+    [false, [1, 19], 1],
+    [true, [19, 1], 1],
+  ])('adds to the share of no lighter peer: weights ignored %s, %j', (ignoresWeights, weights, expected) => {
+    const weighted = weights.map((weight, i) => backend(`b${i}`, { weight }));
+    const more = { key: '', ignoresWeights, ...backlogs('silent') };
+    expect(selectBackend(queryOf(weighted, more))).toMatchObject({ backend: expected });
+  });
+
+  it.each<[string, Overrides, number]>([
     ['gives way to a free peer', {}, 1],
     ['gives way within its tier', { layers: layersOf([0, 1]) }, 1],
     ['is used again once it responds', backlogs('moving'), 0],
@@ -372,6 +392,7 @@ describe('a silent backend', () => {
     ['is used if the peer is full', { limitOf: (index) => (index === 1 ? 'at-capacity' : null) }, 0],
     ['is used if the peer is ejected', { isEjected: (index) => index === 1 }, 0],
     ['is used if the peer has been tried', { tried: [1] }, 0],
+    ['is used if silence is ignored', { skipsSilent: false }, 0],
     ['keeps its sticky sessions', { pinned: { index: 0, exclusive: false } }, 0],
     ['keeps its hash keys', { key: 'key' }, 0],
     ['keeps its place in a fixed order', { balancer: balancerOf('first-available', backends) }, 0],
