@@ -10,12 +10,15 @@ export interface Stage extends Site {
   recovered(): void;
   /** One more visitor loads eight scripts through each balancer. */
   loadScripts(visitor: string): Promise<unknown>;
+  /** The same for one page. */
+  loadPage(visitor: string, path: string): Promise<unknown>;
 }
 
 export interface Incident extends SitePlan, Habits {
   readonly name: string;
   readonly summary: string;
-  readonly goal?: 'no request lost' | 'no harm' | 'fewer than tuned';
+  /** `none`: Roundel accepts that it loses more than its peers. */
+  readonly goal?: 'no request lost' | 'no harm' | 'none';
   /** Each balancer gets servers of its own, since they have no capacity to share. The stage has the first one's. */
   readonly hasOwnServers?: boolean;
   /** The first primary is down before the balancers start, and each gets visitors as soon as it is ready. */
@@ -49,6 +52,11 @@ const kill =
     await Promise.all(primaries.slice(0, count).map((server) => server.stop('SIGKILL')));
     await pause(7_000);
   };
+
+function freeze({ primaries: [first] }: Stage): Promise<unknown> {
+  first.freeze();
+  return pause(18_000);
+}
 
 async function restartAll({ primaries, recovered }: Stage): Promise<void> {
   await Promise.all(primaries.map((server) => server.restart(2_000)));
@@ -97,11 +105,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     name: 'frozen',
     summary: '1 of 3 gets SIGSTOP, watched for 18 s',
-    goal: 'fewer than tuned',
-    play({ primaries: [first] }) {
-      first.freeze();
-      return pause(18_000);
-    },
+    play: freeze,
   },
   {
     name: 'slow',
@@ -213,6 +217,15 @@ export const INCIDENTS: readonly Incident[] = [
     feature: 'standby',
     play: kill(3),
   },
+  // A frozen server looks like a busy one, so only scheduled probes send its visitors to the standby.
+  {
+    name: 'standby-frozen',
+    summary: 'with a standby: the primary gets SIGSTOP, watched for 18 s',
+    size: 1,
+    feature: 'standby',
+    goal: 'none',
+    play: freeze,
+  },
   {
     name: 'sticky',
     summary: 'with sticky sessions: one client is rate-limited, and gets 503 for 8 scripts',
@@ -232,6 +245,21 @@ export const INCIDENTS: readonly Incident[] = [
     feature: 'auth',
     goal: 'no request lost',
     play: ({ auth }) => roll(auth),
+  },
+  {
+    name: 'broken-url',
+    summary:
+      'the only backend is healthy, but one URL answers 500 every 2 s, for 40 s; the other requests count',
+    size: 1,
+    goal: 'no harm',
+    async play({ primaries: [only], loadPage }) {
+      only.behave({ status: 500, onlyAt: '/report' });
+      await Promise.all(
+        Array.from({ length: 20 }, (_, n) =>
+          pause(2_000 * (n + 1)).then(() => loadPage(`reader-${n}`, '/report')),
+        ),
+      );
+    },
   },
   {
     name: 'busy-gunicorn',

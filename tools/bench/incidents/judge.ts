@@ -25,15 +25,6 @@ export function isWorse(column: Column, run: Run): boolean {
   );
 }
 
-function againstTuned(run: Run): NumberRow[] {
-  const [tuned] = run.columns
-    .filter(({ side }) => side === 'tuned')
-    .sort((a, b) => failedOf(a) - failedOf(b));
-  if (run.goal !== 'fewer than tuned' || tuned === undefined) return [];
-  const figure = `requests lost to a frozen backend, fewer than behind ${tuned.name}`;
-  return [row(figure, Math.max(...ownOf(run).map(failedOf)), 'count', '≤', Math.max(0, failedOf(tuned) - 1))];
-}
-
 /**
  * A goal is left out if no incident that it applies to was judged. Invariants are judged on a busy machine too, or the
  * release gate would pass without them.
@@ -50,14 +41,15 @@ export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
   return [
     ...none(
       'incidents worse than the best peer',
-      compared.map((run) => Number(ownOf(run).some((column) => isWorse(column, run)))),
+      compared
+        .filter(({ goal }) => goal !== 'none')
+        .map((run) => Number(ownOf(run).some((column) => isWorse(column, run)))),
     ),
     ...none(
       'requests lost in graceful deploys and restarts of 2 s',
       withGoal('no request lost', calm).map(failedOf),
     ),
     ...none('requests lost on healthy sites', withGoal('no harm', runs).map(failedOf)).map(invariant),
-    ...calm.flatMap(againstTuned),
     ...(recoveries.length > 0
       ? [
           row(

@@ -12,6 +12,8 @@ export interface Behavior {
   readonly passesProbes?: boolean;
   /** Everybody but this User-Agent gets the healthy response. */
   readonly onlyFor?: string;
+  /** So does every URL but this one. */
+  readonly onlyAt?: string;
 }
 
 const [name = '', port, program] = process.argv.slice(2);
@@ -26,8 +28,8 @@ const server = createServer((request, response) => {
   });
   request.on('end', () => {
     if (behavior.dropsPosts && request.method === 'POST') return void request.socket.destroy();
-    const { passesProbes, onlyFor = agent } = behavior;
-    const isSpared = (passesProbes && !visit) || onlyFor !== agent;
+    const { passesProbes, onlyFor = agent, onlyAt = request.url } = behavior;
+    const isSpared = (passesProbes && !visit) || onlyFor !== agent || onlyAt !== request.url;
     const { status = 200, delayMs = 20 } = isSpared ? {} : behavior;
     setTimeout(() => {
       response.statusCode = status;

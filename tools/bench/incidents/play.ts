@@ -88,6 +88,7 @@ export async function play(
       recovered() {
         recoveredAt = performance.now();
       },
+      loadPage: (visitor, path) => Promise.all(lanes.map(({ visitors }) => visitors.loadPage(visitor, path))),
       loadScripts: (visitor) => Promise.all(lanes.map(({ visitors }) => visitors.loadScripts(visitor))),
     });
     end.abort();

@@ -90,8 +90,11 @@ export class Visitors {
 
   /** One more visitor loads eight scripts at once. These requests are not counted. */
   loadScripts(visitor: string): Promise<Outcome[]> {
-    const visit = { visitor, method: 'GET', bodyBytes: 0, isChunked: false } as const;
-    return Promise.all(SECTIONS.map((name) => this.send({ ...visit, path: `/${name}.js` })));
+    return Promise.all(SECTIONS.map((name) => this.loadPage(visitor, `/${name}.js`)));
+  }
+
+  loadPage(visitor: string, path: string): Promise<Outcome> {
+    return this.send({ visitor, path, method: 'GET', bodyBytes: 0, isChunked: false });
   }
 
   send({ visitor, method, path, bodyBytes, isChunked, workMs }: Omit<Visit, 'dueMs'>): Promise<Outcome> {

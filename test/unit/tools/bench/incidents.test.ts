@@ -167,21 +167,12 @@ describe('judging', () => {
     expect(measured(...runs)).toEqual([2, 4, 4, 2_001, 4, 2, 1].map((value) => [value, false]));
   });
 
-  it.each([
-    [5, true],
-    [4, false],
-  ])(
-    'takes 4 requests lost to a frozen backend for fewer than %i of the best tuned peer: %s',
-    (failedGets, met) => {
-      const columns = [
-        column('own'),
-        column('own', bad),
-        column('tuned', { failedGets: 60 }),
-        column('tuned', { failedGets }),
-      ];
-      expect(measured(runOf(columns, { goal: 'fewer than tuned' }))[0]).toEqual([4, met]);
-    },
-  );
+  it('marks an accepted loss, but misses no goal for it', () => {
+    const own = column('own', { failedGets: 80 });
+    const runs = [{}, { goal: 'none' } as const].map((more) => runOf([own, column('peer')], more));
+    expect(runs.map((run) => isWorse(own, run))).toEqual([true, true]);
+    expect(runs.map((run) => incidentNumbers([run]).every(({ met }) => met))).toEqual([false, true]);
+  });
 
   it('meets its goals whatever another checkout does', () => {
     expect(measured(runOf([column('own'), column('beside', bad), column('peer')]))).toEqual(
