@@ -11,6 +11,14 @@ type Command = Step['command'];
 
 const VITEST = 'node_modules/vitest/vitest.mjs';
 
+/** The commit of the last release, which is 0.6.0. */
+const LAST_RELEASE = 'd5bd4f78';
+/**
+ * The broken sites that may be worse than on that release. On 326, a frozen backend keeps its share beside a lighter one.
+ * On 388, the fallback pool takes over just before the errors end.
+ */
+const ACCEPTED_SITES = '326,388';
+
 /** These test the repository itself, so every file is their input. */
 const OF_REPOSITORY = [
   'test/tidy.test.ts',
@@ -24,7 +32,7 @@ const CHECKED_LABS: Readonly<Record<string, readonly string[]>> = {
   queues: [],
   warming: [],
   world: [],
-  incidents: ['--incident', 'busy-gunicorn,socket-io,roll-two,kill,frozen,sticky,dropped-posts'],
+  incidents: ['--incident', 'busy-gunicorn,socket-io,broken-url,roll-two,kill,frozen,sticky,dropped-posts'],
   offload: ['--workload', 'visitors,cookies'],
   resilience: ['--scenario', 'change of weights'],
   'large-files': ['--scenario', 'reads'],
@@ -53,6 +61,12 @@ const lab = (name: string, ...flags: string[]): Step => ({
   name: `lab:${name}`,
   command: script('bench', name, '--quick', ...flags),
   inputs: PRODUCT,
+});
+
+const comparison = (name: string, ...args: string[]): Step => ({
+  name: `sites:${name}`,
+  command: ['node', 'test/scenarios/failover/compare.ts', ...args, '--beside', LAST_RELEASE],
+  inputs: WITHOUT_TEST_FILES,
 });
 
 /** Asks vitest for the files of its projects, so that a new test needs no registration. */
@@ -85,6 +99,8 @@ export function gateSteps(): Step[] {
     ...suite('processes', 3, script('test:processes'), testsOf('e2e').filter(startsProduct)),
     ...suite('registry', 1, script('test:registry'), testsOf('e2e').filter(needsRegistry)),
     ...suite('clients', 1, script('test:clients'), testsOf('clients')),
+    comparison('broken', '1-500', '--accept', ACCEPTED_SITES),
+    comparison('healthy', '1-100', '--healthy'),
     ...Object.entries(CHECKED_LABS).map(([name, flags]) => lab(name, '--check', ...flags)),
   ];
 }

@@ -14,7 +14,7 @@ export interface Ejection {
   readonly cause: EjectionCause;
   readonly at: number;
   readonly until: number;
-  /** Its length as a multiple of `baseEjectionMs`. */
+  /** Its length as a multiple of `baseEjectionMs`, or 0 for the brief one of a backend that cannot be retested. */
   readonly count: number;
   /** The backend has also refused connections, so the ejection ends when it is back. */
   readonly isOutage?: boolean;

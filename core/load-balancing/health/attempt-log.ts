@@ -36,7 +36,7 @@ export interface LoggedAttempt {
   readonly keys: AttemptKeys | null;
 }
 
-/** The first different values among all the pool's successes. A flood of failures cannot displace them. */
+/** The endpoints of the pool's latest successes, and its first clients and pins. No flood of failures displaces them. */
 export type Served = Readonly<Record<'endpoint' | 'client' | 'pin', readonly number[]>>;
 
 /** Failures on this many paths are the backend's. */
@@ -90,7 +90,8 @@ export class AttemptLog {
   }
 
   #addServed(keys: AttemptKeys): void {
-    for (const name of ['endpoint', 'client', 'pin'] as const) {
+    if (this.#served.endpoint.push(keys.endpoint) > NEAR) this.#served.endpoint.shift();
+    for (const name of ['client', 'pin'] as const) {
       const [known, value] = [this.#served[name], keys[name]];
       if (value !== null && known.length < MANY_PATHS && !known.includes(value)) known.push(value);
     }

@@ -7,21 +7,28 @@ import type { Evidence } from './evidence.ts';
 export type Span = readonly LoggedAttempt[];
 
 const MANY_SECTIONS = 4;
+export const MANY_CLIENTS = 5;
+/** The rest allows for requests that are rare, such as signing in. */
+const USUAL_RATIO = 2 / 3;
 
 function failuresOf(backend: string, span: Span): AttemptKeys[] {
   return span.flatMap((one) => (one.backend === backend && !isSuccess(one) && one.keys) || []);
 }
 
+const failed = (key: keyof AttemptKeys, { backend }: Evidence, span: Span): ReadonlySet<unknown> =>
+  new Set(failuresOf(backend, span).map((keys) => keys[key]));
+
 /** True if the failures span many paths, or a peer has since served a request that the backend failed. */
 export function isBeyondUrls(evidence: Evidence, span: Span): boolean {
-  const paths = new Set(failuresOf(evidence.backend, span).map(({ path }) => path));
-  return paths.size >= MANY_PATHS || isServedByPeer(evidence, span);
+  return failed('path', evidence, span).size >= MANY_PATHS || isServedByPeer(evidence, span);
 }
 
-/** True if the failures are in too many sections for one broken part of the site to explain them. */
-export function spansSections({ backend }: Evidence, span: Span): boolean {
-  return new Set(failuresOf(backend, span).map(({ section }) => section)).size >= MANY_SECTIONS;
-}
+/** True if no one broken part of the site explains the failures. */
+export const isSiteWide = (evidence: Evidence, span: Span): boolean =>
+  failed('section', evidence, span).size >= MANY_SECTIONS || failsUsualRequests(evidence, span);
+
+export const failsManyClients = (evidence: Evidence, span: Span): boolean =>
+  failed('client', evidence, span).size >= MANY_CLIENTS;
 
 /** True if a peer has served a request since the backend failed it. */
 export function isServedByPeer({ backend, peers }: Evidence, span: Span): boolean {
@@ -37,10 +44,10 @@ export function isServedByPeer({ backend, peers }: Evidence, span: Span): boolea
   return [...servedBy.values()].some((other) => other !== null && peers.has(other));
 }
 
-/** True if the backend fails every endpoint that the pool has ever served, as that of an API with a single one. */
-export function failsEveryEndpoint({ backend, served }: Evidence, span: Span): boolean {
-  const failed = new Set(failuresOf(backend, span).map(({ endpoint }) => endpoint));
-  return served.endpoint.length > 0 && served.endpoint.every((endpoint) => failed.has(endpoint));
+/** True if the backend fails the endpoints of most requests that the pool has served, as that of an API with a few. */
+export function failsUsualRequests(evidence: Evidence, span: Span): boolean {
+  const [usual, broken] = [evidence.served.endpoint, failed('endpoint', evidence, span)];
+  return usual.filter((endpoint) => broken.has(endpoint)).length > USUAL_RATIO * usual.length;
 }
 
 /**

@@ -3,14 +3,15 @@
 // so it keeps its backends.
 import type { EjectionCause } from '../backend/record.ts';
 import {
-  failsEveryEndpoint,
+  failsManyClients,
+  failsUsualRequests,
   isBeyondUrls,
   isBrokenUrl,
   isOneClient,
   isOnePin,
   isServedByPeer,
+  isSiteWide,
   type Span,
-  spansSections,
 } from './blame.ts';
 import { farWorseSpan, hasSoundPeers } from './compare-peers.ts';
 import type { Evidence, OutlierParameters } from './evidence.ts';
@@ -48,9 +49,10 @@ function mayBeShared(evidence: Evidence, parameters: OutlierParameters): boolean
   if (occasion.type === 'low-success-rate' || farWorseSpan(evidence, 0) !== null) return false;
   const run = spanOf(evidence, Math.max(1, tally.errors));
   if (isServedByPeer(evidence, run)) return false;
-  if (occasion.isUntested) return !failsEveryEndpoint(evidence, run);
-  const isSiteWide = spansSections(evidence, run) || failsEveryEndpoint(evidence, run);
-  return !(isSiteWide && hasAlternative(evidence, parameters));
+  // A wrong guess costs little beside a sound peer, but a fallback pool may be a maintenance page.
+  const hasPeer = hasAlternative(evidence, parameters);
+  if (isSiteWide(evidence, run)) return !hasPeer && !occasion.isUntested;
+  return !(hasPeer && failsManyClients(evidence, run));
 }
 
 function hasAlternative(evidence: Evidence, { intervalMs }: OutlierParameters): boolean {
@@ -101,11 +103,12 @@ function judgeByAlternatives(evidence: Evidence, parameters: OutlierParameters):
   if (tally.errors < Math.max(ERRORS_MIN, failuresMin)) return null;
   const span = spanOf(evidence, tally.errors);
   if (isOneSender(evidence, span, parameters)) return null;
-  if (!isBeyondUrls(evidence, span) && !failsEveryEndpoint(evidence, span)) return null;
+  const isUsual = failsUsualRequests(evidence, span);
+  if (!isUsual && !isBeyondUrls(evidence, span)) return null;
   if (hasAlternative(evidence, parameters)) return { cause: 'success-rate', action };
   // A fallback may be a maintenance page, which is worse than a site that can still be read.
   const reads = span.filter(({ keys }) => keys?.isSafe);
-  const fallsBack = hasFallback && isBeyondUrls(evidence, reads) && parameters.failureRatio > 0;
+  const fallsBack = hasFallback && (isUsual || isBeyondUrls(evidence, reads)) && parameters.failureRatio > 0;
   return { cause: 'failure-ratio', action: fallsBack ? action : 'keep-last' };
 }
 

@@ -41,6 +41,8 @@ interface BackendStats extends Tally {
 
 /** A single one also happens to a healthy backend, when it closes an idle connection. */
 const DROPS_MIN = 2;
+/** If no retest can show a recovery, a visitor's request has to, after this part of `baseEjectionMs`. */
+const UNTESTED_RATIO = 1 / 15;
 const SERVED = { type: 'served' } as const;
 const NONE: readonly Detection[] = [];
 
@@ -94,8 +96,11 @@ export class OutlierDetector {
     if (describe !== null) this.#log.add(backend, result, nowMs, describe, this.#eligible.length);
     const stats = this.#statsOf(backend);
     countOutcome(stats, outcome);
-    if (outcome !== 'success')
-      return detections.concat(this.#judge(backend, { type: outcome, isDown }, nowMs, isHealthy));
+    if (outcome !== 'success') {
+      const { ejection } = this.records.of(backend);
+      const isUntested = !isDown && ejection?.count === 0 && !ejection.hasServed;
+      return detections.concat(this.#judge(backend, { type: outcome, isDown, isUntested }, nowMs, isHealthy));
+    }
     this.records.apply(backend, SERVED, nowMs);
     return detections;
   }
@@ -183,8 +188,14 @@ export class OutlierDetector {
     };
     const verdict = this.#eligible.includes(backend) ? judgeBackend(evidence, this.#parameters) : null;
     if (verdict === null) return NONE;
-    const ejectedUntil = verdict.action === 'eject' ? this.eject(backend, nowMs, verdict.cause) : null;
-    return [{ backend, ...verdict, ejectedUntil }];
+    if (verdict.action !== 'eject') return [{ backend, ...verdict, ejectedUntil: null }];
+    const { cause } = verdict;
+    if (!occasion.isUntested)
+      return [{ backend, ...verdict, ejectedUntil: this.eject(backend, nowMs, cause) }];
+    // The evidence stays, so one more failure renews this ejection.
+    const until = nowMs + Math.round(UNTESTED_RATIO * this.#parameters.baseEjectionMs);
+    this.records.apply(backend, { type: 'ejected', ejection: { cause, at: nowMs, until, count: 0 } }, nowMs);
+    return [{ backend, ...verdict, ejectedUntil: until }];
   }
 
   /** Judges the outliers of the interval that ends, and begins the next one. */

@@ -1,5 +1,6 @@
 // Turns the attempts that isolates have reported into the evidence on one backend (judge-backend.ts).
 import { isSuccess } from '../health/attempt-log.ts';
+import { MANY_CLIENTS } from '../health/blame.ts';
 import { countOutcome, type Evidence, NO_COUNTS } from '../health/evidence.ts';
 import type { SharedAttempt } from './spread.ts';
 
@@ -32,9 +33,12 @@ export function evidenceOf(
   }
   const successes = attempts.filter(isSuccess);
   const served = (key: 'client' | 'pin') => successes.flatMap(({ keys }) => keys[key] ?? []);
-  // Nothing is reported while a pool works. For a backend that is down, the endpoints that are requested stand for those
-  // that it has served. Error statuses may be those of a broken folder.
-  const endpoint = attempts.flatMap(({ at, keys }) => (occasion.isDown && at > since ? keys.endpoint : []));
+  // Nothing is reported while a pool works. For a backend that is down or fails many clients, the endpoints that are
+  // requested stand for those that it has served. A few clients may have met a broken folder.
+  const latest = attempts.filter(({ at }) => at > since);
+  const clients = new Set(latest.flatMap((one) => (one.backend === backend ? one.keys.client : [])));
+  const endpoint =
+    occasion.isDown || clients.size >= MANY_CLIENTS ? latest.map(({ keys }) => keys.endpoint) : [];
   const isPeer = (id: string) => id !== backend && members.get(id)?.isHealthy && !ejected.includes(id);
   return {
     backend,

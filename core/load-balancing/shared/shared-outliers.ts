@@ -141,7 +141,6 @@ export class SharedOutliers {
     }
     suspect.failedAt = Math.max(suspect.failedAt, at);
     suspect.owed = Math.min(OWED_MAX, suspect.owed + OWED_PER_FAILURE);
-    if (suspect.owed > OWED_PER_FAILURE) this.#endFirstEjections(suspect.since, nowMs);
     return keys === null ? null : suspect;
   }
 
@@ -152,13 +151,6 @@ export class SharedOutliers {
   #isUnproven(suspect: Suspect | undefined): boolean {
     const until = suspect?.ejection?.until ?? 0;
     return this.watch.attempts.some(({ backend, at }) => backend === suspect?.backend && at < until);
-  }
-
-  /** Failures that move on to another backend are probably a rolling deploy, so the earlier one is tried again. */
-  #endFirstEjections(beforeMs: number, nowMs: number): void {
-    for (const one of this.watch.suspects) {
-      if (one.ejections === 1) apply(one, { type: 'renewed', at: beforeMs }, nowMs);
-    }
   }
 
   /** In a large pool, the peers' attempts must not displace those of the suspects. */

@@ -5,7 +5,7 @@ import type { BypassReason } from '../../../core/cache/bypass.ts';
 import type { SiteRule } from '../../../core/config/routing/rule-order.ts';
 import type { ForwardReason } from '../../../core/http/caching/cache-status.ts';
 import type { AttemptRecord, NextStep } from '../../../core/load-balancing/attempts/attempt-journal.ts';
-import type { Candidate } from '../../../core/load-balancing/selection/explain-selection.ts';
+import type { Candidate } from '../../../core/load-balancing/selection/selection-record.ts';
 import type { addressRefusal } from '../../../core/site-rules/addresses.ts';
 import { termOf } from '../../words/term-of.ts';
 

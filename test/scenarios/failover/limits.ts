@@ -46,6 +46,8 @@ const SHORTFALLS: Rows = [
   [/^power-off plain @brief/, { failed: 55, slow: 95, extra: 48 }],
   [/^long-freeze plain @brief/, { failed: 125, slow: 135 }],
   [/^all-404 probes @brief/, { failed: 26 }],
+  // A shared ejection outlasts its backend's deploy, until the other backend is judged too.
+  [/^rolling-503 plain @many/, { failed: 32 }],
   // The Directory never ejects the last backend, so each isolate has to find out for itself.
   [/^last-500 fallback.*@many/, { failed: 50, extra: 45 }],
   [/^last-500 fallback.*@brief/, { failed: 85 }],

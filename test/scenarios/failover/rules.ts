@@ -1,21 +1,28 @@
-// The failover rules that no configuration field promises. Each must earn its place: it comes with an edit that turns it
-// off, and a cell in which that costs more than a few requests.
-import type { Edit } from '../../../tools/simulate/mutants/mutant.ts';
+// The failover rules that no configuration field promises, each with a switch that turns it off. rate-rules.ts shows what
+// they earn on the generated sites.
+import type { Plugin } from 'esbuild';
+import { withEdits } from './build.ts';
 import type { Costs } from './costs.ts';
 
-export interface Rule extends Edit {
+interface Rule {
+  /** A cell of the table in which the rule saves more than a few requests. */
   readonly cell: string;
   readonly saves: keyof Costs;
+  readonly file: string;
+  readonly find: string;
+  /** `ON` stands for the switch, which should be read only when the rule would act, and `$&` for the text found. */
+  readonly replace: string;
 }
 
 /** Losing this many more requests in an incident is a fair price for one rule less. */
 export const FAIR_PRICE = 3;
 
 const MONITOR = 'durable-objects/health-monitor/probed-backends.ts';
-const JUDGE = 'core/load-balancing/health/judge-backend.ts';
+const CORE = 'core/load-balancing';
+const JUDGE = `${CORE}/health/judge-backend.ts`;
 const EDGE = 'worker/data-plane/health';
 
-const rule = (cell: string, saves: keyof Costs, file: string, find: string, replace = 'false'): Rule => ({
+const rule = (cell: string, saves: keyof Costs, file: string, find: string, replace = '$& && ON'): Rule => ({
   cell,
   saves,
   file,
@@ -29,18 +36,19 @@ export const RULES: Readonly<Record<string, Rule>> = {
     'failed',
     MONITOR,
     'health.fall === undefined',
+    '$& && (result.ok || ON)',
   ),
   'equal statuses trigger a probe': rule(
     'all-404 probes @one',
     'failed',
     `${EDGE}/record-evidence.ts`,
-    'SAME_STATUS_MIN = 3',
-    'SAME_STATUS_MIN = Infinity',
+    'if (hasAlternatives(pool)',
+    '$& && pool.config.health && ON',
   ),
   'a failed connection skips the backend': rule(
     'kill plain @many',
     'extra',
-    'core/load-balancing/backend/record.ts',
+    `${CORE}/backend/record.ts`,
     'outage?.isSkipped',
   ),
   'it is far worse than its peers': rule('half-500 plain @one', 'failed', JUDGE, 'worse !== null'),
@@ -48,47 +56,49 @@ export const RULES: Readonly<Record<string, Rule>> = {
     'last-500 standby @one',
     'failed',
     JUDGE,
-    'tally.errors < Math.max(ERRORS_MIN, failuresMin)',
-    'true',
+    '!isUsual && !isBeyondUrls(evidence, span)',
+    '$& || !ON',
   ),
   'it is silent': rule(
     'freeze plain @one',
     'slow',
-    'core/load-balancing/health/evidence.ts',
-    'deviation > 0',
+    `${CORE}/selection/skip-reasons.ts`,
+    "backlog === 'none'",
   ),
   'isolates share an ejection': rule(
     'pages-500 plain @brief',
     'failed',
-    `${EDGE}/share-evidence.ts`,
-    'config.outlier.maxEjectedRatio === 0',
-    'true',
+    `${CORE}/shared/shared-outliers.ts`,
+    "verdict.action === 'eject'",
   ),
   'silence renews a shared ejection': rule(
     'long-freeze plain @brief',
     'slow',
     `${EDGE}/slow-attempt.ts`,
-    'this.#reportStall();',
-    '{}',
-  ),
-  'a rolling deploy ends a shared ejection': rule(
-    'rolling-503 plain @brief',
-    'failed',
-    'core/load-balancing/shared/shared-outliers.ts',
-    'one.ejections === 1',
+    'shareAttempt(ctx',
+    'ON && $&',
   ),
   'a retest ends an ejection': rule(
     'last-500 fallback @one',
     'maintenance',
     `${EDGE}/retest.ts`,
     '!hasRecovered',
-    'true',
+    '$& || !ON',
   ),
   'quick probes confirm a recovery': rule(
     'kill-last auth+probes @one',
     'failed',
     MONITOR,
-    'CONFIRM_MS = 100',
-    'CONFIRM_MS = 1_000',
+    '?? CONFIRM_MS',
+    '?? (ON ? CONFIRM_MS : 1_000)',
   ),
 };
+
+/** A build with these obeys a site's `withoutRule`. */
+export const SWITCHES: Plugin = withEdits(
+  ...Object.entries(RULES).map(([name, { file, find, replace }]) => ({
+    file,
+    find,
+    replace: find.replace(find, replace.replace(/\bON\b/, `isRuleOn('${name}')`)),
+  })),
+);

@@ -25,7 +25,7 @@ const SITE: Site = {
     pools: {
       web: {
         backends: [{ id: 'a', url: 'http://a.test', maxInFlight: 2 }],
-        health: { path: '/healthz' },
+        health: { path: '/healthz', fall: 3 },
         circuitBreaker: { enabled: true, minRequests: 4 },
       },
     },
@@ -64,11 +64,11 @@ it('tolerates no failure where the reference has none, and no second POST', () =
     ...SITE,
     visits: [{ ...VISIT, method: 'POST', resource: { workMs: 100, isOnce: true } }],
   };
-  const history = { answers: [null], fetches: [FETCH, { ...FETCH }], events: [] };
+  const history = { answers: [null], fetches: [FETCH, { ...FETCH, workMs: 3_001 }], events: [] };
   expect(judge(site, history).violations).toEqual([
     'failed 1>0',
     'unanswered 1>0',
-    'work 200>105',
+    'work 3101>3100',
     'post-repeated 1',
   ]);
 });
@@ -91,6 +91,23 @@ it.each<[string, boolean, Fetch[], ProxyEvent[]]>([
   const { offenses } = judge({ ...SITE, visits: [VISIT, VISIT] }, { answers: [], fetches, events });
   expect([...offenses.values()]).toEqual(isExcused ? [] : ['maintenance']);
 });
+
+it.each([
+  [2, 'violations'],
+  [3, 'byQueuedProbes'],
+] as const)(
+  'takes no default for an excuse: a maintenance page after %i timeouts is among the %s',
+  (count, list) => {
+    const web = { backends: [{ id: 'a', url: 'http://a.test' }], health: { path: '/healthz' } };
+    const fetches = [...times(count, () => TIMEOUT), { ...FETCH, server: 'sorry' }];
+    const answers = [{ atMs: 20_100, status: 200, server: 'sorry' }];
+    expect(judge({ ...SITE, config: { pools: { web } } }, { answers, fetches, events: [] })).toMatchObject({
+      violations: [],
+      byQueuedProbes: [],
+      [list]: ['failed 1>0', 'unanswered 1>0', 'maintenance 1'],
+    });
+  },
+);
 
 it('finds no harm in the reference itself', { tags: 'slow' }, () => {
   const sites = times(100, (index) => generateSite(index + 1));

@@ -5,6 +5,7 @@ import { generateSite } from './generate/generate-site.ts';
 import { playControl } from './judge/control.ts';
 import { judge } from './judge/verdict.ts';
 import { openNodePlayer, openWorkerdPlayer } from './run.ts';
+import { seedsIn } from './seeds.ts';
 import { traceOf } from './trace.ts';
 
 const FLAG = { type: 'boolean', default: false } as const;
@@ -13,15 +14,10 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 
-function seedsIn(range: string): number[] {
-  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
-  if (first === undefined) throw new Error(`"${range}" is neither a seed nor a range such as 1-50`);
-  return Array.from({ length: Number(last) - Number(first) + 1 }, (_, i) => Number(first) + i);
-}
-
 const seeds = (positionals.length > 0 ? positionals : ['1-20']).flatMap(seedsIn);
 const player = values.control ? null : await (values.workerd ? openWorkerdPlayer() : openNodePlayer());
 const seedsByKind = new Map<string, number[]>();
+const queued: number[] = [];
 let played = 0;
 try {
   for (const seed of seeds) {
@@ -30,9 +26,12 @@ try {
     const history = (await player?.play(site)) ?? playControl(site);
     const verdict = judge(site, history);
     played++;
-    console.log(
-      `${`${seed}`.padStart(4)} ${site.summary.padEnd(76)} ${verdict.violations.join(', ') || 'ok'}`,
-    );
+    const isQueued = verdict.byQueuedProbes.length > 0;
+    if (isQueued) queued.push(seed);
+    const result = isQueued
+      ? `queued probes: ${verdict.byQueuedProbes.join(', ')}`
+      : verdict.violations.join(', ');
+    console.log(`${`${seed}`.padStart(4)} ${site.summary.padEnd(116)} ${result || 'ok'}`);
     if (values.trace || values.all)
       for (const line of traceOf(site, history, verdict, values.all)) console.log(`     ${line}`);
     for (const [kind = ''] of verdict.violations.map((text) => text.split(' ')))
@@ -42,5 +41,7 @@ try {
   player?.close();
 }
 for (const [kind, harmed] of seedsByKind) console.log(`${kind} (${harmed.length}): ${harmed.join(' ')}`);
+if (queued.length > 0)
+  console.log(`Probes have timed out in a queue (${queued.length}): ${queued.join(' ')}`);
 console.log(`${new Set([...seedsByKind.values()].flat()).size} of ${played} sites are harmed.`);
 process.exitCode = seedsByKind.size > 0 ? 1 : 0;

@@ -1,4 +1,5 @@
 // Plays sites on the product, one at a time. Each gets a new deployment, so that its seed alone decides what happens.
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,6 +14,11 @@ import type { Site } from './model/site.ts';
 export interface Player<S = Site, H = History> {
   play(site: S): Promise<H>;
   close(): void;
+}
+
+export interface NodePlayer<S = Site, H = History> extends Player<S, H> {
+  /** A hash of the bundled product and world. */
+  readonly fingerprint: string;
 }
 
 const ENTRY = join(import.meta.dirname, 'worker/main.ts');
@@ -58,7 +64,7 @@ export async function openNodePlayer<S = Site, H = History>({
   usesSockets = false,
   plugins = [],
   entry = ENTRY,
-}: Variant = {}): Promise<Player<S, H>> {
+}: Variant = {}): Promise<NodePlayer<S, H>> {
   const workerData = {
     usesSockets,
     product: await scriptOf(join(import.meta.dirname, 'worker/product.ts'), SIMULATED_SOCKETS, ...plugins),
@@ -71,6 +77,7 @@ export async function openNodePlayer<S = Site, H = History>({
     hasFailed = true;
   });
   return {
+    fingerprint: hash('sha256', JSON.stringify(workerData)),
     async play(site) {
       if (hasFailed) throw new Error('The thread has ended with the error of an earlier site');
       thread.postMessage(site);

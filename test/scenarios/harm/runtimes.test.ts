@@ -5,7 +5,7 @@ import { generateSite } from './generate/generate-site.ts';
 import { openNodePlayer, openWorkerdPlayer, type Player } from './run.ts';
 
 /** It has probes and a cache, and is so calm that the order of simultaneous events hardly matters. */
-const SITE = generateSite(17);
+const SITE = generateSite(110);
 
 async function outlineIn(player: Player) {
   const { answers, events } = await player.play(SITE).finally(player.close);

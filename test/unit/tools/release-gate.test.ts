@@ -81,6 +81,8 @@ it('repeats all tests but no lab after an edit of their support', () => {
   expect(dueAfterEditing('test/support/product.ts')).toEqual([
     ...ALWAYS,
     ...steps.flatMap(({ tests }) => tests ?? []),
+    'sites:broken',
+    'sites:healthy',
   ]);
 });
 

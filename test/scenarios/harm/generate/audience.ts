@@ -1,6 +1,6 @@
 // The clients of a site. Members sign in at its start, and each stranger comes once.
 import type { Chance } from '../../../../tools/simulate/engine/chance.ts';
-import type { Arrival, Resource } from '../model/site.ts';
+import { type Arrival, type Resource, TRIVIAL_MS } from '../model/site.ts';
 import type { CookieNames } from './cookies.ts';
 
 /** Roundel ignores numbers when it tells paths apart, so these differ in words. */
@@ -43,6 +43,14 @@ export class Audience {
 
   order(atMs: number, resource: Resource): Arrival {
     return { ...this.member(atMs, '/orders/*', { ...resource, isOnce: true }), method: 'POST' };
+  }
+
+  signIns(): Arrival[] {
+    return Array.from({ length: this.members }, (_, client) => ({
+      ...this.order(1_000 + 20 * client, { workMs: TRIVIAL_MS }),
+      client,
+      signsIn: true,
+    }));
   }
 
   oneTimeLink(atMs: number, resource: Resource): Arrival {

@@ -5,6 +5,7 @@ import type { Chance } from '../../../../tools/simulate/engine/chance.ts';
 import { configIn, readDoc } from '../../../clients/applications/manual.ts';
 import type { Server } from '../model/site.ts';
 import type { Focus } from './focus.ts';
+import type { Shape } from './shape.ts';
 
 export interface Deployment {
   readonly config: ConfigDocument;
@@ -20,12 +21,13 @@ const STARTING_POINTS: Readonly<Record<string, ConfigDocument>> = {
   init: { ...JSON.parse(readDoc('examples/own-worker/roundel.json')), ...originsConfig(ORIGINS, 'site') },
   recipe: documentIn('caching.md'),
   guide: documentIn('load-balancing.md'),
+  bare: { routes: [{ id: 'site' }] },
 };
 
 const MAINTENANCE: Server = { id: 'maintenance.test', role: 'maintenance', workers: 16 };
 
-export function drawDeployment(chance: Chance, focus: Focus): Deployment {
-  const name = chance.pick(focus.starts ?? Object.keys(STARTING_POINTS));
+export function drawDeployment(chance: Chance, focus: Focus, { strategy, weights }: Shape): Deployment {
+  const name = chance.pick(focus.starts ?? ['start', 'init', 'recipe', 'guide']);
   const start = STARTING_POINTS[name] as ConfigDocument;
   const [pool] = Object.values(start.pools ?? {});
   const count = chance.pick(focus.backends ?? [1, 1, 2, 2, 2, 3, 3, 4, 5]);
@@ -48,7 +50,12 @@ export function drawDeployment(chance: Chance, focus: Focus): Deployment {
     ...pool,
     // Another Host needs a socket, and the simulated servers are reached by `fetch`.
     passHost: false,
-    backends: servers.map((server) => ({ ...backendOf(server), ...(has.maxInFlight && { maxInFlight }) })),
+    strategy: { type: strategy },
+    backends: servers.map((server, i) => ({
+      ...backendOf(server),
+      weight: weights[i % weights.length],
+      ...(has.maxInFlight && { maxInFlight }),
+    })),
     ...(has.maxInFlight && chance.hits(0.5) && { queue: { max: 100, timeoutMs: 5_000 } }),
     ...(has.fallback && { fallbackPool: 'maintenance' }),
     ...(has.affinity && { affinity: { type: 'cookie' as const } }),

@@ -3,12 +3,13 @@ import { seededRandom } from '../../../../core/random.ts';
 import { sum } from '../../../../tools/bench/support/statistics.ts';
 import { Chance } from '../../../../tools/simulate/engine/chance.ts';
 import { type Settings, settingsOf } from '../model/settings.ts';
-import { type Arrival, type Purge, type Site, TRIVIAL_MS } from '../model/site.ts';
+import type { Arrival, Purge, Site } from '../model/site.ts';
 import { Audience } from './audience.ts';
 import { drawCookieNames } from './cookies.ts';
 import { drawDeployment } from './deployment.ts';
 import { focusOf } from './focus.ts';
 import { distribute, ISOLATE_LAYOUTS } from './isolates.ts';
+import { drawShape, withShape } from './shape.ts';
 import { steadyTraffic } from './steady-traffic.ts';
 import { CACHE_TRAITS, outage, type Stage, TRAITS, times } from './traits.ts';
 
@@ -20,21 +21,23 @@ const DRAIN_MS = 60_000;
 const TYPICAL_WORK_MS_MAX = 2_000;
 /** Traits get at most this share of the load. A site with more of them runs for longer. */
 const TRAITS_SHARE_MAX = 0.7;
+/** To save time, the steady traffic of a busier site lasts only this many requests, around the start of its first trait. */
+const STEADY_REQUESTS_MAX = 500;
 
 export function generateSite(seed: number): Site {
   const chance = new Chance(seededRandom(seed));
   const focus = focusOf(seed);
-  const { config, servers, summary } = drawDeployment(chance, focus);
+  // These have a source of their own, so that drawing them differently leaves the rest of each site as it is.
+  const aside = new Chance(seededRandom(~seed));
+  const names = drawCookieNames(aside);
+  const shape = { ...drawShape(aside), ...focus.shape };
+  const { config, servers, summary } = drawDeployment(chance, focus, shape);
   const settings = settingsOf(config);
   const layout = chance.pick(focus.layouts ?? ISOLATE_LAYOUTS);
   const primaries = servers.filter(({ role }) => role === 'primary');
-  const workers = sum(primaries.map((server) => server.workers));
-  // The names have a source of their own, so that drawing them differently leaves the rest of each site as it is.
-  const audience = new Audience(
-    chance,
-    drawCookieNames(new Chance(seededRandom(~seed))),
-    10 * primaries.length,
-  );
+  // The load is that of the server with the largest share.
+  const workers = (primaries[0]?.workers ?? 0) / Math.max(...settings.shares.values());
+  const audience = new Audience(chance, names, 10 * primaries.length);
   const stageAt = (atMs: number): Stage => ({ chance, audience, primaries, workers, atMs });
 
   const possible = Object.entries({
@@ -50,11 +53,17 @@ export function generateSite(seed: number): Site {
   const specialMs = workOf(special, purges, settings);
   const durationMs = Math.ceil(Math.max(DURATION_MS_MIN, specialMs / (workers * load * TRAITS_SHARE_MAX)));
   // Held polls look like silence only where little else arrives.
-  const isQuiet = chance.hits(traits.has('polls') ? 0.6 : 0.1);
-  const steady = steadyTraffic(stageAt(OPENS_AT_MS), durationMs, isQuiet ? 10 : 200 + chance.below(400));
-  const units = workOf(steady, purges, settings);
+  const perSecond = chance.hits(traits.has('polls') ? 0.5 : 0) ? 0.2 : shape.perSecond;
+  const steadyMs = Math.min(durationMs, Math.ceil((1_000 * STEADY_REQUESTS_MAX) / perSecond));
+  const traitAtMs = episodes[0]?.pauses?.[0]?.fromMs ?? special[0]?.atMs ?? 0;
+  const steadyAtMs = Math.max(
+    OPENS_AT_MS,
+    Math.min(Math.floor(traitAtMs - steadyMs / 4), durationMs - steadyMs),
+  );
+  const steady = steadyTraffic(stageAt(steadyAtMs), steadyMs, (perSecond * steadyMs) / 1_000);
+  const units = (workOf(steady, purges, settings) * durationMs) / steadyMs;
   const typicalMs = Math.min(
-    isQuiet ? 100 : TYPICAL_WORK_MS_MAX,
+    perSecond < 1 ? 100 : TYPICAL_WORK_MS_MAX,
     (workers * load * durationMs - specialMs) / units,
   );
   const percent = Math.round((100 * (specialMs + units * typicalMs)) / (workers * durationMs));
@@ -62,11 +71,7 @@ export function generateSite(seed: number): Site {
   const healthyUntilMs = OPENS_AT_MS + durationMs + DRAIN_MS;
   const hasOutage = chance.hits(0.15);
   const arrivals = [
-    ...times(audience.members, (client) => ({
-      ...audience.order(1_000 + 20 * client, { workMs: TRIVIAL_MS }),
-      client,
-      signsIn: true,
-    })),
+    ...audience.signIns(),
     ...special,
     ...steady.map((one) => ({
       ...one,
@@ -74,7 +79,7 @@ export function generateSite(seed: number): Site {
     })),
     ...(hasOutage ? outage(stageAt(healthyUntilMs)) : []),
   ].sort((a, b) => a.atMs - b.atMs);
-  return {
+  const site: Site = {
     seed,
     summary: `${layout} ${summary} ${percent}% ${[...traits.keys(), ...(hasOutage ? ['outage'] : [])]}`,
     config,
@@ -85,6 +90,7 @@ export function generateSite(seed: number): Site {
     healthyUntilMs,
     ...distribute(chance, layout, arrivals),
   };
+  return withShape(site, { ...shape, perSecond }, names.session);
 }
 
 /** Estimates the origin's work behind a cache, which fetches a page once for each TTL and purge. */

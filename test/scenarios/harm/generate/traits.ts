@@ -7,7 +7,7 @@ export interface Stage {
   readonly chance: Chance;
   readonly audience: Audience;
   readonly primaries: readonly Server[];
-  /** Of all primaries. */
+  /** Of all primaries, as far as their shares use them. */
   readonly workers: number;
   /** When the trait begins. */
   readonly atMs: number;

@@ -24,6 +24,8 @@ const SPARE_REQUESTS = 2;
 /** The reference's visitors are this much less patient, since it has no round trips to Durable Objects. */
 const ROUND_TRIPS_MS = 1_000;
 const WORK_RATIO_MAX = 1.05;
+/** On an idle site, a few probes and retests exceed any ratio. */
+const SPARE_WORK_MS = 3_000;
 
 /** A visit that the origin itself fails is lost behind any proxy. */
 export const isJudged = ({ healthyUntilMs }: Site, { atMs, resource }: Visit): boolean =>
@@ -59,10 +61,11 @@ function limitsUnder(conditions: Conditions): Costs {
   const runs = Array.from({ length: REFERENCE_RUNS }, (_, seed) =>
     costsOf(conditions.site, new PlainProxy(conditions, seed).run(), PATIENCE_MS - ROUND_TRIPS_MS),
   );
+  const workMs = Math.max(...runs.map(({ work }) => work));
   return {
     failed: countLimit(runs.map(({ failed }) => failed)),
     unanswered: countLimit(runs.map(({ unanswered }) => unanswered)),
-    work: Math.round(WORK_RATIO_MAX * Math.max(...runs.map(({ work }) => work))),
+    work: Math.round(Math.max(WORK_RATIO_MAX * workMs, workMs + SPARE_WORK_MS)),
   };
 }
 

@@ -54,10 +54,10 @@ function diversionOf(
     );
   const role = site.servers.find(({ id }) => id === fetch.server)?.role;
   if (role === 'maintenance')
-    return settings.pool.backends.every(({ id }) => isExcused(id)) ? null : 'maintenance';
+    return site.servers.every(({ id }) => id === fetch.server || isExcused(id)) ? null : 'maintenance';
   const home = homes.get(visit.client);
   if (home !== undefined) return fetch.server === home || isExcused(home) ? null : 'moved';
   // A standby may help out, unless the user has turned ejections off and left that decision to `fall`.
-  if (role !== 'standby' || settings.pool.outlier.maxEjectedRatio !== 0) return null;
+  if (role !== 'standby' || settings.mayEject) return null;
   return site.servers.some((one) => one.role === 'primary' && isExcused(one.id)) ? null : 'standby';
 }

@@ -1,4 +1,4 @@
-// The reference: a proxy with round robin, timeouts, concurrency limits and a cache that fetches each miss once. It never
+// The reference: a proxy with a strategy, timeouts, concurrency limits and a cache that fetches each miss once. It never
 // retries, and it draws no conclusion from errors, silence or probes.
 import { seededRandom } from '../../../../core/random.ts';
 import { HOME, regionOf, roundTripMs } from '../../../../tools/cost/meter/geography.ts';
@@ -8,6 +8,7 @@ import type { Answer, History } from '../model/history.ts';
 import { Origin } from '../model/origin.ts';
 import type { Settings } from '../model/settings.ts';
 import type { Purge, Server, Site, Visit } from '../model/site.ts';
+import { PlainBalancer } from './plain-balancer.ts';
 import { isWithdrawn, type Withdrawal } from './withdrawals.ts';
 
 export interface Conditions {
@@ -26,7 +27,7 @@ type Outcome = Omit<Answer, 'atMs'> & { readonly ttlSeconds?: number | undefined
 type Respond = (outcome: Outcome) => void;
 
 interface Isolate {
-  turn: number;
+  readonly balancer: PlainBalancer;
   readonly inFlight: Map<string, number>;
   readonly queue: Map<Pending, Respond>;
 }
@@ -39,6 +40,7 @@ interface Entry {
 
 /** Each run delays each request by up to this long, so that requests meet in other orders. */
 const JITTER_MS = 100;
+const PROBE_JITTER_RATIO = 0.1;
 const OVERLOADED: Outcome = { status: 503, server: null };
 const TIMED_OUT: Outcome = { status: 504, server: null };
 
@@ -49,6 +51,8 @@ export class PlainProxy {
   readonly #time = new Scheduler(0);
   readonly #history: History = { answers: [], fetches: [], events: [] };
   readonly #isolates: Isolate[] = [];
+  /** By client. */
+  readonly #hashes: number[] = [];
   readonly #cache = new Map<string, Entry>();
 
   constructor(conditions: Conditions, seed: number) {
@@ -70,10 +74,10 @@ export class PlainProxy {
   /** Configured probes occupy the workers here too. */
   #probe(server: string): void {
     const { site, settings } = this.#conditions;
-    const { health } = settings.pool;
+    const { health } = settings;
     if (health === undefined || this.#time.now > site.healthyUntilMs) return;
-    this.#origin.accept(server, `${health.path}`, this.#time.now);
-    this.#time.after(health.intervalMs * (1 - health.jitterRatio * this.#chance.next()), () =>
+    this.#origin.accept(server, health.path, this.#time.now, '');
+    this.#time.after(health.intervalMs * (1 - PROBE_JITTER_RATIO * this.#chance.next()), () =>
       this.#probe(server),
     );
   }
@@ -110,7 +114,7 @@ export class PlainProxy {
   }
 
   #forward(request: Pending, respond: Respond): void {
-    const { max, timeoutMs } = this.#conditions.settings.pool.queue;
+    const { max, timeoutMs } = this.#conditions.settings.queue;
     const { queue } = this.#isolateOf(request);
     const server = this.#choose(request);
     if (server !== undefined) this.#send(request, server, respond);
@@ -131,17 +135,18 @@ export class PlainProxy {
       site.servers.filter((one) => one.role === role).map(({ id }) => id);
     const home = homes.get(request.client);
     if (home !== undefined && isOpen(home)) return home;
-    const primaries = idsOf('primary');
-    for (const _ of primaries) {
-      const server = primaries[isolate.turn++ % primaries.length] as string;
-      if (isOpen(server)) return server;
-    }
-    return idsOf('standby').find(isOpen) ?? idsOf('maintenance')[0];
+    const hash = this.#hashes[request.client] ?? this.#chance.next();
+    this.#hashes[request.client] = hash;
+    return (
+      isolate.balancer.choose(idsOf('primary').filter(isOpen), hash) ??
+      idsOf('standby').find(isOpen) ??
+      idsOf('maintenance')[0]
+    );
   }
 
   #send(request: Pending, server: string, respond: Respond): void {
     const { site, settings } = this.#conditions;
-    const { attemptMs, totalMs } = settings.pool.timeouts;
+    const { attemptMs, totalMs } = settings.timeouts;
     const { index: visit, target } = request;
     const { inFlight, queue } = this.#isolateOf(request);
     const center = site.centers?.[request.isolate];
@@ -178,7 +183,11 @@ export class PlainProxy {
   }
 
   #isolateOf({ isolate }: Visit): Isolate {
-    this.#isolates[isolate] ??= { turn: this.#chance.below(1_000), inFlight: new Map(), queue: new Map() };
+    this.#isolates[isolate] ??= {
+      balancer: new PlainBalancer(this.#conditions.settings, this.#chance),
+      inFlight: new Map(),
+      queue: new Map(),
+    };
     return this.#isolates[isolate];
   }
 }

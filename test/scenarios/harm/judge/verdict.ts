@@ -5,6 +5,7 @@ import type { Site } from '../model/site.ts';
 import { type Costs, costsOf, limitsFor } from './costs.ts';
 import { type Offense, offensesIn } from './offenses.ts';
 import type { Conditions } from './plain-proxy.ts';
+import { excessOverShares } from './shares.ts';
 import { type Withdrawal, withdrawalsIn } from './withdrawals.ts';
 
 export interface Verdict {
@@ -14,10 +15,31 @@ export interface Verdict {
   readonly withdrawals: readonly Withdrawal[];
   /** Each is its kind, a space and its figures. */
   readonly violations: readonly string[];
+  /** The violations that are left out of those, since probes that have timed out in a queue explain them. */
+  readonly byQueuedProbes: readonly string[];
 }
+
+/** The default of HAProxy, which withdraws a busy server in the same way. */
+const USUAL_FALL = 3;
 
 export function judge(site: Site, history: History): Verdict {
   const conditions = conditionsOf(site, history);
+  const strict = judgeUnder(conditions, history);
+  const { health } = conditions.settings;
+  if (strict.violations.length === 0 || !health || health.fall !== undefined) return strict;
+  const withdrawals = withdrawalsIn(site, history, {
+    ...conditions.settings,
+    health: { ...health, fall: USUAL_FALL },
+  });
+  const lenient = judgeUnder({ ...conditions, withdrawals }, history);
+  return lenient.violations.length > 0
+    ? strict
+    : { ...strict, violations: [], byQueuedProbes: strict.violations };
+}
+
+function judgeUnder(conditions: Conditions, history: History): Verdict {
+  const { site, settings, withdrawals } = conditions;
+  const excess = withdrawals.length > 0 ? 0 : excessOverShares(site, history, settings);
   const [costs, limits] = [costsOf(site, history), limitsFor(conditions)];
   const offenses = offensesIn(conditions, history);
   const violations = [
@@ -27,8 +49,9 @@ export function judge(site: Site, history: History): Verdict {
     ...[...Map.groupBy(offenses.values(), (offense) => offense)].map(
       ([offense, all]) => `${offense} ${all.length}`,
     ),
+    ...(excess > 0 ? [`share ${excess}`] : []),
   ];
-  return { costs, limits, offenses, withdrawals: conditions.withdrawals, violations };
+  return { costs, limits, offenses, withdrawals, violations, byQueuedProbes: [] };
 }
 
 /** The reference gets the same sessions, since an uneven spread of them would decide more than the proxy does. */
@@ -37,7 +60,7 @@ export function conditionsOf(site: Site, history: History): Conditions {
   const homes = new Map<number, string>();
   for (const [index, { signsIn, client }] of site.visits.entries()) {
     const server = history.answers[index]?.server;
-    if (signsIn && server && settings.pool.affinity.type === 'cookie') homes.set(client, server);
+    if (signsIn && server && settings.isSticky) homes.set(client, server);
   }
   return { site, settings, homes, withdrawals: withdrawalsIn(site, history, settings) };
 }

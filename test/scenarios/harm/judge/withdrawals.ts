@@ -1,5 +1,4 @@
 // When a user's own settings demand that a backend gets no requests. Each case needs evidence from the origin's side.
-import { FALL_DEFAULT } from '../../../../core/load-balancing/health/health.ts';
 import type { Fetch, History, ProxyEvent } from '../model/history.ts';
 import type { Settings } from '../model/settings.ts';
 import { isWithin, type Site, type Span } from '../model/site.ts';
@@ -30,18 +29,14 @@ export const isWithdrawn = (
   all.some((one) => one.server === server && (one.isolate ?? isolate) === isolate && isWithin(atMs, one));
 
 /** From `fall` probes in a row that have timed out, until `rise` in a row have passed. */
-function* byProbes(
-  server: string,
-  { fetches }: History,
-  { pool: { health } }: Settings,
-): Generator<Withdrawal> {
-  if (health === undefined) return;
+function* byProbes(server: string, { fetches }: History, { health }: Settings): Generator<Withdrawal> {
+  if (health?.fall === undefined) return;
   const probes = fetches.filter((one) => one.server === server && one.visit === null);
   let [failed, passed, fromMs] = [0, 0, Infinity];
   for (const { status, sentMs, endedMs } of probes.sort((a, b) => a.endedMs - b.endedMs)) {
     if (status !== null) [failed, passed] = [0, passed + 1];
     else if (endedMs - sentMs >= health.timeoutMs) [failed, passed] = [failed + 1, 0];
-    if (failed >= (health.fall ?? FALL_DEFAULT)) fromMs = Math.min(fromMs, endedMs);
+    if (failed >= health.fall) fromMs = Math.min(fromMs, endedMs);
     if (passed < health.rise || fromMs === Infinity) continue;
     yield { server, isolate: null, fromMs, untilMs: endedMs + PROPAGATION_MS };
     fromMs = Infinity;
@@ -50,8 +45,14 @@ function* byProbes(
 }
 
 /** Until a circuit closes, if the backend has failed enough different visits to open it. Resending one adds nothing. */
-function* byCircuit(server: string, site: Site, history: History, { pool }: Settings): Generator<Withdrawal> {
-  const { minRequests, failureRatio, windowMs } = pool.circuitBreaker;
+function* byCircuit(
+  server: string,
+  site: Site,
+  history: History,
+  { breaker }: Settings,
+): Generator<Withdrawal> {
+  if (!breaker) return;
+  const { failuresMin, windowMs } = breaker;
   const eventsOf = (type: string): ProxyEvent[] =>
     history.events.filter((event) => event.type === type && event.subject === `web/${server}`);
   for (const { isolate, atMs } of eventsOf('circuit-opened')) {
@@ -60,7 +61,7 @@ function* byCircuit(server: string, site: Site, history: History, { pool }: Sett
     const failures = fetchesBetween(site, history, isolate, server).filter(
       ({ status, endedMs }) => (status === null || status >= 500) && isWithin(endedMs, window),
     );
-    if (new Set(failures.map(({ visit }) => visit)).size < minRequests * failureRatio) continue;
+    if (new Set(failures.map(({ visit }) => visit)).size < failuresMin) continue;
     const closed = eventsOf('circuit-closed').find(
       (event) => event.isolate === isolate && event.atMs >= atMs,
     );

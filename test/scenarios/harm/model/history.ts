@@ -44,6 +44,8 @@ export interface OwnerView {
 
 export interface History {
   readonly owner?: OwnerView;
+  /** The failover rules that have come into play, in a build that has switches for them. */
+  readonly rules?: readonly string[];
   /** One for each visit. Null: it never got a response. */
   readonly answers: (Answer | null)[];
   readonly fetches: Fetch[];

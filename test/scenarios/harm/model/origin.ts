@@ -1,7 +1,15 @@
 // The servers of a site. Each has a few workers and a FIFO queue, and finishes a request even if its client has left.
 // So the time of a response is known when its request arrives.
 import type { ConnectProbeResult } from '../../../../core/origins/connect-probe.ts';
-import { type Fault, isWithin, type Resource, type Site, statusAt, TRIVIAL_MS } from './site.ts';
+import {
+  type Fault,
+  GUARD_HEADER,
+  isWithin,
+  type Resource,
+  type Site,
+  statusAt,
+  TRIVIAL_MS,
+} from './site.ts';
 
 export interface Reply {
   readonly status: number;
@@ -30,11 +38,17 @@ export class Origin {
     return effect === 'off' ? 'silent' : typeof effect === 'string' ? 'closed' : 'open';
   }
 
-  /** Call it in the order of time. */
-  accept(server: string, target: string, atMs: number): Reply {
+  passesGuard(headers: Headers): boolean {
+    return !this.#site.isGuarded || headers.has(GUARD_HEADER);
+  }
+
+  /** Call it in the order of time. Without `cookies`, the client counts as signed in. */
+  accept(server: string, target: string, atMs: number, cookies?: string): Reply {
     const usual = this.#resourceAt(server, target);
     const resource = { ...usual, workMs: this.#faultAt(server, atMs)?.workMs ?? usual.workMs };
-    const status = this.#faultyStatus(server, target, atMs) ?? statusAt(resource, atMs);
+    const ofStranger = this.#strangersStatus(target, usual, cookies);
+    const isShallow = ofStranger !== null || target === '/healthz';
+    const status = this.#faultyStatus(server, isShallow, atMs) ?? ofStranger ?? statusAt(resource, atMs);
     const { workMs, holdMs = 0, ttlSeconds }: Resource = status === 200 ? resource : { workMs: TRIVIAL_MS };
     const freeAt = this.#freeAt.get(server) as number[];
     const firstFreeAt = Math.min(...freeAt);
@@ -50,9 +64,16 @@ export class Origin {
     return this.#site.faults?.find((fault) => fault.server === server && isWithin(atMs, fault));
   }
 
-  #faultyStatus(server: string, target: string, atMs: number): number | null {
+  #strangersStatus(target: string, { ttlSeconds }: Resource, cookies?: string): number | null {
+    const { login } = this.#site;
+    if (!login || ttlSeconds || target === '/healthz' || (cookies?.includes(`${login.cookie}=`) ?? true))
+      return null;
+    return target === '/' ? login.homeStatus : login.status;
+  }
+
+  #faultyStatus(server: string, isShallow: boolean, atMs: number): number | null {
     const fault = this.#faultAt(server, atMs);
-    if (typeof fault?.effect !== 'number' || (fault.sparesProbes && target === '/healthz')) return null;
+    if (typeof fault?.effect !== 'number' || (fault.sparesProbes && isShallow)) return null;
     const requests = this.#requestsDuring.get(fault) ?? 0;
     this.#requestsDuring.set(fault, requests + 1);
     return requests % (fault.every ?? 1) === 0 ? fault.effect : null;

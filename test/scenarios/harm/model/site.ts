@@ -23,7 +23,7 @@ export interface Pause extends Span {
   readonly server: string;
 }
 
-/** The sites of the harm test have no faults. */
+/** Healthy sites have none. */
 export interface Fault extends Span {
   readonly server: string;
   /** A status, or no connections. One that is `stopped` finishes its requests, and one that is `off` does not even refuse. */
@@ -83,6 +83,16 @@ export interface ApiCall {
 /** The history has the alerts that are sent here. */
 export const WEBHOOK_URL = 'https://pager.test/hook';
 
+/** Only pages with a TTL and the health endpoint are public. Turning a stranger away needs no database. */
+export interface Login {
+  readonly cookie: string;
+  /** What a request without that cookie gets, and what it gets for "/". */
+  readonly status: number;
+  readonly homeStatus: number;
+}
+
+export const GUARD_HEADER = 'cf-access-client-id';
+
 export interface Site {
   readonly seed: number;
   readonly summary: string;
@@ -96,6 +106,11 @@ export interface Site {
   readonly visits: readonly Visit[];
   readonly purges: readonly Purge[];
   readonly faults?: readonly Fault[];
+  readonly login?: Login;
+  /** Cloudflare responds with 403 to a request that lacks GUARD_HEADER, whether or not the server is up. */
+  readonly isGuarded?: boolean;
+  /** The failover rule that is turned off, in a build that has switches for them. */
+  readonly withoutRule?: string;
   readonly objectFaults?: readonly ObjectFault[];
   /** A deployment lacks the secret `HOOK`, whose value is WEBHOOK_URL. */
   readonly withoutSecret?: Span;

@@ -5,4 +5,9 @@ import { SitePlay } from './site-play.ts';
 
 export * from '../../../../tools/cost/meter/world-worker.ts';
 
-export default handlerOf((site: Site, env) => new SitePlay(site, env).run());
+export default handlerOf(async (site: Site, env) => {
+  // A build with the switches of ../../failover/rules.ts calls this.
+  const rules = new Set<string>();
+  Object.assign(globalThis, { isRuleOn: (name: string) => rules.add(name) && name !== site.withoutRule });
+  return { ...(await new SitePlay(site, env).run()), rules: [...rules] };
+});

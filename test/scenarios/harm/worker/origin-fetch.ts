@@ -22,6 +22,7 @@ export function installOrigin(origin: Origin, fetches: Fetch[], isOnCloudflare: 
   globalThis.fetch = async (input, init) => {
     const request = new Request(input, init);
     const { host: server, pathname, search } = new URL(request.url);
+    if (!origin.passesGuard(request.headers)) return new Response(null, { status: 403 });
     const fetch: Fetch = {
       purpose: purposeOf(request),
       visit: currentAttribution().object === null ? Number(currentInvocation()?.name) : null,
@@ -41,7 +42,7 @@ export function installOrigin(origin: Origin, fetches: Fetch[], isOnCloudflare: 
         await pause(CONNECT_TIMEOUT_MS);
         return 522;
       }
-      const reply = origin.accept(server, fetch.target, elapsedMs());
+      const reply = origin.accept(server, fetch.target, elapsedMs(), request.headers.get('cookie') ?? '');
       fetch.workMs = reply.workMs;
       if (request.body !== null) await request.arrayBuffer();
       await pause(reply.readyMs - elapsedMs());

@@ -30,7 +30,8 @@ export function connect({ hostname }: { readonly hostname: string }) {
 
 async function exchange(server: string, request: string): Promise<string> {
   const [, method = '', target] = /^(\S+) (\S+)/.exec(request) ?? [];
-  const response = await fetch(`http://${server}${target}`, { method });
+  const cookie = /^cookie: (.*)/im.exec(request)?.[1] ?? '';
+  const response = await fetch(`http://${server}${target}`, { method, headers: { cookie } });
   const lines = [...response.headers].map(([name, value]) => `${name}: ${value}\r\n`);
   return `HTTP/1.1 ${response.status} \r\n${lines.join('')}\r\n${await response.text()}`;
 }

@@ -26,10 +26,17 @@ it('has the keys of 32 attempts from one that has failed, and then of a sample',
   expect(attempts.flatMap(({ keys }, index) => (keys ? index : []))).toEqual([...Array(32).keys(), 34, 51]);
 });
 
-it('keeps the first five different values that were served', () => {
+it('keeps the latest 32 endpoints and the first five different clients that were served', () => {
   const keys = [...'pqrst'].map((name) => keysOf(requested(name)));
-  expect(logOf(['a', 'failed', 'x'], ['a', 'served', 'ppqrstu']).served).toEqual({
-    endpoint: keys.map(({ endpoint }) => endpoint),
+  expect(
+    logOf(
+      ['a', 'failed', 'x'],
+      ['a', 'served', `ppqrstu${'v'.repeat(24)}`],
+      ['a', 'failed', 'x'],
+      ['a', 'served', 'vvvv'],
+    ).served,
+  ).toEqual({
+    endpoint: [...`rstu${'v'.repeat(28)}`].map((name) => keysOf(requested(name)).endpoint),
     client: keys.map(({ client }) => client),
     pin: [],
   });

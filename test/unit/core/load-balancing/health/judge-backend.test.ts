@@ -138,6 +138,18 @@ describe('a run of 500s', () => {
     ['the peer rarely fails', `b*- ${'b*+ '.repeat(9)}${run}`, 'eject'],
     ['one peer fails, and another is idle', `b*- ${run}`, 'eject', { peers: new Set('bc') }],
     ['it is on the only endpoint', `a*+/x ${URL_X}${URL_X}`, 'eject'],
+    [
+      'it is on the only endpoint but for a sign-in',
+      `a*+/in! ${'a*+/x '.repeat(3)}${URL_X}${URL_X}`,
+      'eject',
+    ],
+    ['it is on the endpoint of two requests in three', `a*+/y a*+/x a*+/x ${URL_X}${URL_X}`, 'none'],
+    [
+      'it is on the only endpoint, with a fallback pool',
+      `a*+/x ${URL_X}${URL_X}`,
+      'eject',
+      { peers: new Set(), hasFallback: true },
+    ],
     ['it is on one of two endpoints', `a*+/x a*+/y ${URL_X}${URL_X}`, 'none'],
     [
       'only writes fail everywhere, with a fallback pool',
@@ -160,18 +172,27 @@ it("does not take a stray failure beside one key's for a high failure ratio", ()
 });
 
 describe('errors that every backend may share', () => {
-  const inFolders = (folders: string) =>
-    [...folders].map((folder, n) => `a*-/${folder}/${'ghijklmn'[n]} `).join('');
+  /** Four clients fail. With a `last` of 4, each further request has another. */
+  const inFolders = (folders: string, last = 0) =>
+    [...folders].map((folder, n) => `a${'WXYZ*'[n < 4 ? n : last]}-/${folder}/${'ghijklmn'[n]} `).join('');
   const gallery = inFolders('ttttt');
   it.each<Row>([
     ['they are in one folder', `a*+ ${gallery}`, 'test'],
+    ['they are of five clients, beside an idle peer', `a*+ ${inFolders('ttttt', 4)}`, 'eject'],
+    ['they are of five clients, and the peer fails too', `b*- ${inFolders('ttttt', 4)}`, 'test'],
+    [
+      'no page can be tested, and four folders fail',
+      `b*- ${inFolders('ttuvw')}`,
+      'eject',
+      { occasion: { type: 'gateway-error', isUntested: true } },
+    ],
     ['they are in three folders', inFolders('tttuv'), 'test'],
     ['they are in four folders, beside an idle peer', inFolders('ttuvw'), 'eject'],
     ['the peer fails too', `b*- ${inFolders('ttuvw')}`, 'test'],
     ['only a fallback pool is left', inFolders('ttuvw'), 'test', { peers: new Set(), hasFallback: true }],
     ['they are of every endpoint that has been served', `a*+/t/g ${gallery}`, 'eject'],
     ['the peer serves one of the requests', `a*-/t/x b*+/t/x ${gallery}`, 'eject'],
-    ['the peer does far better', inFolders('tttttttt').replaceAll(' ', ' b*+ '), 'eject'],
+    ['the peer does far better', inFolders('tttttttt', 4).replaceAll(' ', ' b*+ '), 'eject'],
     [
       'no page can be tested',
       `a*+ b*- ${gallery}`,

@@ -51,6 +51,34 @@ function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}
   };
 }
 
+it.each([
+  [30_000, 2_000],
+  [1_500, 100],
+])('with a base of %i ms, ejects for %i ms at a time if no page can be tested', (baseEjectionMs, forMs) => {
+  const { detector } = pool(['a']);
+  detector.reconfigure({ ...DEFAULTS, baseEjectionMs }, ['a'], ['a'], { hasFallback: true });
+  const untilAfter = (outcome: AttemptOutcome, client: string, nowMs: number) => {
+    const requested = { client, pin: '', method: 'GET', target: { path: '/api', canonicalUrl: '/api' } };
+    const [found] = detector.record(
+      'a',
+      outcome,
+      nowMs,
+      () => true,
+      () => requested,
+    );
+    if (found?.action === 'test' && nowMs === 0) detector.recordTestFailed('a', nowMs, () => true, true);
+    return detector.ejectedUntil('a', nowMs);
+  };
+  untilAfter('success', 'p', 0);
+  expect([...'pqrstuvw'].map((client) => untilAfter('server-error', client, 0)).slice(-2)).toEqual([
+    null,
+    forMs,
+  ]);
+  expect(untilAfter('server-error', 'p', forMs)).toBe(2 * forMs);
+  untilAfter('success', 'p', 2 * forMs);
+  expect(untilAfter('server-error', 'p', 2 * forMs)).toBeNull();
+});
+
 describe('a pool whose probes pass', () => {
   let clients = 0;
   const requested =

@@ -151,9 +151,16 @@ describe('an ejection', () => {
     expect(report('a+', 31_000)).toBe('');
   });
 
-  it('does not follow from the error statuses of one folder, beside an idle peer', () => {
-    const after = (same: Partial<SharedKeys>) => pool().report(`a${'-'.repeat(12)}`, 0, same);
-    expect([{ section: 0 }, { section: 0, isOwnError: false }].map(after)).toEqual(['', 'a']);
+  it.each([
+    [4, { section: 0 }, ''],
+    [4, { section: 0, isOwnError: false }, 'a'],
+    [5, { section: 0 }, 'a'],
+    [4, { section: 0, path: 0, endpoint: 0 }, ''],
+    [5, { section: 0, path: 0, endpoint: 0 }, 'a'],
+  ])('beside an idle peer, after errors for %i clients with %j, is of "%s"', (clients, same, ejected) => {
+    const { report } = pool();
+    const after = Array.from({ length: 20 }, (_, n) => report('a-', 0, { ...same, client: n % clients }));
+    expect(after.at(-1)).toBe(ejected);
   });
 
   it('for refused connections comes after ten seconds', () => {
@@ -161,12 +168,6 @@ describe('an ejection', () => {
     report('a--+');
     expect([0, 0, 0, 0, 9_999, 10_000].map((at) => report('a!', at)).indexOf('a')).toBe(5);
     expect(outliers.ejections()).toMatchObject([['a', { cause: 'consecutive-local-errors' }]]);
-  });
-
-  it('ends at the second failure of a backend that has begun to fail after it', () => {
-    const { report } = pool();
-    report('c- a-----');
-    expect(['c-', 'b-', 'b-'].map((step) => report(step, 1))).toEqual(['a', 'a', '']);
   });
 
   it('never takes the last backend, however well an ejected one once did', () => {

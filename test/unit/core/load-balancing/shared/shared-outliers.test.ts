@@ -195,12 +195,12 @@ it('ends an ejection when the other backends fail too', () => {
   expect(play({ fails: (visit) => isA(visit) || visit.second > 100, outlier }).out).toEqual([]);
 });
 
-it('follows a rolling deploy', () => {
+it('takes the others back when a rolling deploy reaches the last backend', () => {
   const outlier = { baseEjectionMs: 3_600_000, maxEjectionMs: 3_600_000 };
   const fails = ({ backend, second }: Visit) => backend === 'abc'[Math.floor(second / 50)];
   expect([50, 100, 150].map((requests) => play({ fails, outlier, requests }).out.join())).toEqual([
     'a',
-    'b',
+    'a,b',
     'c',
   ]);
 });

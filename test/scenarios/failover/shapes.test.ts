@@ -1,0 +1,108 @@
+// Failover and weights do not depend on a site's URLs, login, guard or speed.
+// @module-tag slow
+import { afterAll, describe, expect, it } from 'vitest';
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { type Shape, withShape } from '../harm/generate/shape.ts';
+import type { Site } from '../harm/model/site.ts';
+import { Build } from './build.ts';
+import { type Cell, siteOf } from './cells.ts';
+import { costsOf } from './costs.ts';
+
+const build = new Build();
+afterAll(() => build.close());
+
+const PLAIN: Shape = {
+  urls: 'folders',
+  login: null,
+  isGuarded: false,
+  strategy: 'round-robin',
+  weights: [1],
+  perSecond: 10,
+};
+
+const shaped = (
+  incident: Cell['incident'],
+  options: string,
+  layout: Cell['layout'],
+  shape: Partial<Shape>,
+): Site =>
+  withShape(
+    siteOf({ name: '', incident, options: options.split('+'), layout }),
+    { ...PLAIN, ...shape },
+    'session',
+  );
+
+const costsAt = async (site: Site) => costsOf(site, await build.play(site));
+
+describe.each(['folders', 'api', 'endpoint'] as const)(
+  'a primary that would fail 80 requests behind a login: %s',
+  (urls) => {
+    it.each([
+      ['standby+probes', 'one', 12],
+      ['standby+affinity', 'one', 12],
+      ['standby+affinity+probes', 'many', 20],
+      ['standby+probes', 'brief', 20],
+    ] as const)('hands over although "/" works: %s @%s', async (options, layout, failedMax) => {
+      const site = shaped('last-500', options, layout, { urls, login: { status: 302, homeStatus: 200 } });
+      expect((await costsAt(site)).failed).toBeLessThanOrEqual(failedMax);
+    });
+
+    it('hands over to the fallback pool, and is back within 2 s of its recovery', async () => {
+      const site = shaped('last-500', 'fallback+probes', 'one', {
+        urls,
+        login: { status: 401, homeStatus: 404 },
+      });
+      const { failed, maintenance } = await costsAt(site);
+      expect(failed).toBeLessThanOrEqual(30);
+      expect(failed + maintenance).toBeLessThanOrEqual(100);
+    });
+  },
+);
+
+it.each(['kill', 'restart'] as const)('a guarded origin loses nothing in a %s', async (incident) => {
+  expect(await costsAt(shaped(incident, 'plain', 'many', { isGuarded: true }))).toMatchObject({
+    failed: 0,
+    repeated: 0,
+  });
+});
+
+describe.each([300, 1_500, 6_000])('with pages of %i ms, a canary gets its 5 %', (workMs) => {
+  const [main, canary] = [
+    { id: 'a', url: 'http://a.test' },
+    { id: 'b', url: 'http://b.test' },
+  ];
+  it.each<[string, ConfigDocument]>([
+    [
+      'by weight',
+      {
+        pools: {
+          web: { backends: [{ ...main, weight: 19 }, canary], strategy: { type: 'weighted-round-robin' } },
+        },
+        routes: [{ id: 'site', pool: 'web' }],
+      },
+    ],
+    [
+      'by a split',
+      {
+        pools: { web: { backends: [main] }, canary: { backends: [canary] } },
+        routes: [
+          {
+            id: 'site',
+            split: [
+              { pool: 'web', weight: 19 },
+              { pool: 'canary', weight: 1 },
+            ],
+          },
+        ],
+      },
+    ],
+  ])('%s', async (_, config) => {
+    const site = shaped('kill', 'plain', 'one', {});
+    const visits = site.visits
+      .slice(-100)
+      .map((one, i) => ({ ...one, client: i, atMs: 750 * i, resource: { workMs } }));
+    const servers = site.servers.map((one) => ({ ...one, workers: 16 }));
+    const { answers } = await build.play({ ...site, config, servers, visits, faults: [] });
+    expect(answers.filter((answer) => answer?.server === 'b.test').length).toBeCloseTo(5, -1);
+  });
+});
