@@ -721,6 +721,7 @@ describe('failures', () => {
     expect(
       origin()
         .ledger.entries()
+        .filter(({ method }) => method !== 'OPTIONS')
         .map(({ bodyBytes }) => bodyBytes),
     ).toEqual([...Array(8).fill(1_000), 0]);
   });
