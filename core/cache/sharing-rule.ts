@@ -54,10 +54,16 @@ export function hasOnlyRouteTtl(stored: StoredResponse, policy: ReusePolicy): bo
   return hasTtl(stored) && !stored.alwaysValidate && !hasOriginTtl(stored, stored.receivedAt, policy);
 }
 
-/** `Vary: Cookie` keeps clients apart, but does not say that a client's basket stays the same, or that its GET has no effect. */
-export function variesByUnkeyedCookies({ vary, keyParts }: StoredResponse, policy: ReusePolicy): boolean {
+/**
+ * True for a variant by cookies at a URL that nobody without cookies is known to visit. `Vary: Cookie` keeps clients apart,
+ * but does not say that a client's basket stays the same, or that its GET has no effect.
+ */
+export function isOnlyForCookies(
+  { vary, keyParts, hasAnonymousVariant }: StoredResponse,
+  policy: ReusePolicy,
+): boolean {
   const cookie = vary.find(([name]) => name === 'cookie')?.[1];
-  if (!cookie || policy.shareWithCookies) return false;
+  if (!cookie || hasAnonymousVariant || policy.shareWithCookies) return false;
   return requestCookies([['cookie', cookie]], keyParts) === 'unkeyed';
 }
 
@@ -68,7 +74,7 @@ export function variesByUnkeyedCookies({ vary, keyParts }: StoredResponse, polic
 export function isWronglyShared(stored: StoredResponse, policy: ReusePolicy): boolean {
   const { mayBePersonal, fields, freshUntilAt, receivedAt } = stored;
   if (concernsOneRequest(stored.status, policy)) return true;
-  const wasForCookies = stored.digest !== undefined || variesByUnkeyedCookies(stored, policy);
+  const wasForCookies = stored.digest !== undefined || isOnlyForCookies(stored, policy);
   if (wasForCookies && hasOnlyRouteTtl(stored, policy)) return true;
   const needsValidator = !hasTtl(stored) && freshUntilAt + staleUseMs(stored, policy) <= receivedAt;
   if (needsValidator && !hasValidator(fields, receivedAt)) return true;

@@ -50,6 +50,7 @@ export function evaluateHeadResponse(
     part: null,
     sliced,
     identity,
+    cached: stored,
     isConfirmed: true,
     requestedAt,
     receivedAt,

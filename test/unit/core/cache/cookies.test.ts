@@ -173,6 +173,23 @@ it("applies a route's TTL despite Vary: Cookie if the route has dealt with the c
   ]).toMatchObject([{ reason: 'cookie' }, { type: 'storable' }, { type: 'storable' }]);
 });
 
+it("applies a route's TTL despite Vary: Cookie once the page is cached for clients without cookies", () => {
+  const vary = { vary: 'Cookie' };
+  const exchange = exchangeOf(UNKNOWN, vary);
+  const ofOthers = [{ ...TTL, ...vary }, control('public, max-age=60')].map((headers) =>
+    storedOf({ cookie: 'who=2' }, headers),
+  );
+  expect(ofOthers.map((cached) => decideStorable(exchange, LISTED, cached).type)).toEqual([
+    'not-stored',
+    'not-stored',
+  ]);
+  const decision = decideStorable(exchange, LISTED, storedOf({}, vary));
+  const renewed =
+    decision.type === 'storable' && freshen(decision.stored, { ...exchange, fields: [] }, LISTED);
+  expect(renewed).toMatchObject({ notStoredReason: null });
+  expect(decision.type === 'storable' && lookUp(UNKNOWN, decision.stored).decision.type).toBe('hit');
+});
+
 it('ends fetches without cookies when a 304 withdraws the TTL', () => {
   const digests = [TTL, control('max-age=0')].map((headers) => {
     const notModified = { ...exchangeOf({}, {}), fields: Object.entries(headers) };
