@@ -617,7 +617,8 @@ export const CATALOGUE = {
     incident: {
       subject: 'disk',
       todo: () =>
-        'Free space on that disk, or enlarge it. Until then little or nothing is cached, and writes that do not fit are ' +
+        'Free space on that disk, or enlarge it. `roundel backups held` lists backups that retention does not delete. ' +
+        'Without space, little or nothing is cached, and writes that do not fit are ' +
         'refused. Deleting keys makes room only for other keys. To shrink their files, stop the writers, run `roundel export FILE`, then ' +
         '`roundel shards rebirth N --lose-data --force` for each key-value shard, and `roundel restore FILE`',
     },

@@ -18,6 +18,7 @@ import { bytesOn, UsableDisk } from '../support/usable-disk.ts';
 import { fileOfId } from '../workerd/object-files.ts';
 import type { ServedEdge } from '../workerd/serve-edge.ts';
 import type { StateFolder } from '../workerd/state-folder.ts';
+import { dropBallast, keepBallast } from './ballast.ts';
 import { bytesOf, CacheFiles, type StoredGroup, sizeWithLog } from './cache-files.ts';
 
 /** A shard whose files are all smaller is not worth emptying. */
@@ -79,7 +80,9 @@ export class DiskKeeper {
     };
     // A write takes whole pages, and so a little more than it has asked for.
     const granted = fits ? wanted + SLACK_BYTES / replicas : 0;
-    return Math.max(replicaBytesMax(await this.disk.spareBytes(), replica), granted);
+    const spare = await this.disk.spareBytes();
+    if (isCache) await keepBallast(this.#state.path, spare);
+    return Math.max(replicaBytesMax(spare, replica), granted);
   }
 
   /** Whether these bytes can be written to the folder without touching the reserve of the state's disk. */
@@ -98,11 +101,10 @@ export class DiskKeeper {
 
   /** For what may use the reserve, in case another program has taken that. Never rejects. */
   async makeRoomIfFull(): Promise<void> {
-    const lacking = async () => {
-      const disk = await measureDisk(this.#state.path).catch(() => null);
-      return disk?.totalBytes ? START_BYTES - disk.freeBytes : -Infinity;
-    };
-    if ((await lacking()) > 0) await this.#shrinkCache(lacking);
+    const disk = await measureDisk(this.#state.path).catch(() => null);
+    // With less than the reserve, the write-ahead logs would fill the disk again at once.
+    if (disk?.totalBytes && disk.freeBytes < START_BYTES)
+      await this.#shrinkCache(async () => -(await this.disk.spareBytes()));
   }
 
   #shrinkCache(lacking: () => Promise<number>): Promise<void> {
@@ -110,7 +112,9 @@ export class DiskKeeper {
       await (await this.#slicesOnDisk())?.free((await lacking()) + SLACK_BYTES);
       for (const group of await this.#filledCaches()) {
         if ((await lacking()) + SLACK_BYTES <= 0) break;
-        await this.#empty(group, await lacksRoomToStart(this.#state.path));
+        const isFull = await lacksRoomToStart(this.#state.path);
+        await this.#empty(group, isFull);
+        if (isFull) await dropBallast(this.#state.path).then(() => this.finishResets());
       }
     });
   }

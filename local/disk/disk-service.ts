@@ -1,12 +1,23 @@
 // The service by which the Worker learns about the state's disk, which workerd cannot measure: the free space for a resize
 // (durable-objects/directory/host-disk.ts), and a replica's limit (durable-objects/shard-replica/replication/disk-allowance.ts).
-// At `/room`, the Worker asks for space on a full disk (worker/isolate/disk-room.ts).
+// At `/room`, the Worker (worker/isolate/disk-room.ts) and the successor in a restart ask for space on a full disk.
 import { type LoopbackService, serveOnLoopback } from '../support/http.ts';
 import type { MeasuredDisk } from '../support/measure-disk.ts';
 import { sentenceOf } from '../support/start-error.ts';
+import { callEdge } from '../workerd/call-edge.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 
 const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)$/;
+
+export type DiskServiceAddress = Pick<LoopbackService, 'address' | 'key'>;
+
+/** Never rejects. */
+export async function askForRoom({ address, key }: DiskServiceAddress): Promise<void> {
+  const [host = '', port] = address.split(':');
+  await callEdge({ host, port: Number(port), path: '/room', headers: { Authorization: key } }).catch(
+    () => {},
+  );
+}
 
 /** Without `keeper`, replicas have no limit. */
 export const serveDiskSpace = (

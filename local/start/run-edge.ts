@@ -145,6 +145,7 @@ export async function publishEdge(
       variables,
       warnings,
       isOnCopy: services.isOnCopy,
+      disk: services.serving.disk,
       changedSecrets: plan.changedSecrets(),
       file: file?.path ?? null,
       config: await configInUse(edge),

@@ -2,6 +2,7 @@
 // predecessor retires, and if possible before it is disturbed at all.
 
 import { CONFIG_MS_MAX } from '../../core/directory/snapshot-age.ts';
+import { askForRoom } from '../disk/disk-service.ts';
 import { StartError, sentenceOf } from '../support/start-error.ts';
 import { versionOfPackage } from '../support/version-of-package.ts';
 import { type Control, clientOf, startTimeoutMs } from '../workerd/call-edge.ts';
@@ -30,6 +31,7 @@ export async function successorStart(
   const { options, state, given } = plan;
   const generation = { number: succession.generation, socketFolder: succession.socketFolder };
   const old = await readDescription(generation.socketFolder);
+  if (old?.disk) await askForRoom(old.disk);
   const { upload, report } = configSteps(given, state.path, warn);
   const secretsOf = async (config: object, variables: StartPlan['variables'] | null) => ({
     inUse: await secretsIn(JSON.stringify(config)),

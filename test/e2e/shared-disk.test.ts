@@ -1,5 +1,7 @@
 // A server that shares a small disk with another program.
 // @module-tag slow
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it, type TestContext } from 'vitest';
 import type { Status } from '../../core/api/status.ts';
 import { type SmallSite, smallSite, WITH_SMALL_DISKS } from '../support/small-disk.ts';
@@ -57,6 +59,35 @@ it.for([
     return site.log().includes('emptied cache');
   }, SLOWLY);
   await waitUntil(async () => (await site.redis('GET', 'other')).result === null, SLOWLY);
+});
+
+it('gives up the cache of a full disk for a restart', WITH_SMALL_DISKS, async (test) => {
+  const site = await startSite(test);
+  await waitUntil(() => isHit(site, '/2000000/large'), SLOWLY);
+  site.fill();
+  site.writeConfig('two');
+  const { isOk, text } = await site.underTraffic(() => site.cli('restart'));
+  expect(isOk, text).toBe(true);
+  await waitUntil(async () => (await site.call('/version')).body === 'two', SLOWLY);
+});
+
+it('gives up the cache for health checks if the disk stays full', WITH_SMALL_DISKS, async (test) => {
+  const site = await smallSite(test, 1);
+  site.writeConfig('one', { pool: { health: { path: '/1/health', intervalMs: 1_000 } } });
+  await site.start();
+  await waitUntil(() => isHit(site, '/2000000/large'), SLOWLY);
+  // Visitors keep the files of the cache open.
+  await waitUntil(async () => {
+    await site.call('/10/visit');
+    if (site.log().includes('emptied cache')) return true;
+    if (existsSync(join(site.outside, 'state/ballast'))) site.fill();
+    return false;
+  }, SLOWLY);
+  const probes = () => site.fetched.filter((path) => path === '/1/health').length;
+  const before = probes();
+  await site.underTraffic(() =>
+    waitUntil(() => probes() >= before + 10 && site.freeBytes() > 3 * MB, SLOWLY),
+  );
 });
 
 it.for([20_000, 400_000])(

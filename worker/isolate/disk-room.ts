@@ -1,4 +1,4 @@
-// When another program has filled a self-hosted disk, the cache stays until keys, a purge or a change need its space.
+// When another program has filled a self-hosted disk, the cache stays until a write needs its space.
 // Their objects may then be unable to open, so the edge asks the supervisor for them (local/disk/disk-keeper.ts).
 import type { PurgeCoordinatorRpc } from '../../durable-objects/interfaces/purge-coordinator.ts';
 import { within } from '../../runtime/waiting.ts';

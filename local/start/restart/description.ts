@@ -8,6 +8,7 @@ import { readFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
+import type { DiskServiceAddress } from '../../disk/disk-service.ts';
 import { RESTART_FILE } from '../../support/address-file.ts';
 import { repository } from '../../support/repository.ts';
 import { versionOfPackage } from '../../support/version-of-package.ts';
@@ -31,6 +32,8 @@ export interface Description {
   readonly file: string | null;
   /** It runs on a temporary copy of the state, so the stored configuration may be older than the one in use. */
   readonly isOnCopy?: boolean;
+  /** Only the serving supervisor can empty the cache, if a restart needs its space. */
+  readonly disk?: DiskServiceAddress | undefined;
   /** Those of its start. */
   readonly warnings: readonly string[];
   /** The variables that .dev.vars has changed since then. */

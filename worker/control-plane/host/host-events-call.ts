@@ -2,10 +2,12 @@
 // observe itself, such as a full disk. It stores them, sends alerts directly if storage may fail, and restarts the
 // Durable Objects' alarms after a recovery.
 import * as z from 'zod';
+import { monitorsNeedRoom } from '../../../core/disk/room-for-monitors.ts';
 import { EVENT_TYPES, HOST_EVENTS_MAX, type HostEvent, isHostEventType } from '../../../core/events/event.ts';
 import { isFullDisk } from '../../../core/status/incidents.ts';
 import { callObject, callTelemetry } from '../../api/call-object.ts';
 import { type Call, type Operation, operation } from '../../api/operation.ts';
+import { makeRoomIfFull } from '../../isolate/disk-room.ts';
 import { hostStateOf } from './host-state.ts';
 import { resumeObjects } from './resume-objects.ts';
 import { sendFallbackAlerts } from './send-fallback-alerts.ts';
@@ -50,10 +52,17 @@ export const HOST_EVENTS_CALL: Operation = operation({
   },
 });
 
+async function makeRoomForMonitors({ edge, context }: Call, events: readonly HostEvent[]): Promise<void> {
+  const snapshot = await edge.snapshots.current(context);
+  if (snapshot && monitorsNeedRoom(events, Object.values(snapshot.config.pools), edge.now()))
+    await makeRoomIfFull(edge.env);
+}
+
 async function record(call: Call, events: readonly HostEvent[]): Promise<void> {
   const { edge } = call;
   const { held, alerts } = hostStateOf(edge);
   const isDiskFull = held.mergeWith(null, edge.now()).active.some(isFullDisk);
+  if (isDiskFull) call.context.waitUntil(makeRoomForMonitors(call, events));
   // On a full disk Telemetry may well store an event, and then fail to run the alarm that sends the alert.
   if (events.some(({ type }) => type === 'disk-full' || type === 'disk-recovered'))
     await sendFallbackAlerts(call, events);
