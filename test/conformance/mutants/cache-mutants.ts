@@ -168,8 +168,8 @@ export const CACHE_MUTANTS: readonly CacheMutant[] = [
     'an old Age survives a 304',
     'validate-not-mixed',
     `${C}storing/revalidation.ts`,
-    'const context = { keyParts, vary, part, sliced, identity, isConfirmed: true, requestedAt, receivedAt };',
-    'const context = { ...stored, identity, isConfirmed: true };',
+    'fields }, context, policy);',
+    'fields }, { ...stored, identity, isConfirmed: true }, policy);',
   ),
   mutant(
     'an error response invalidates stored responses',

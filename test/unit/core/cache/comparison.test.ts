@@ -78,6 +78,7 @@ describe.each([
     ['a1 a2 fill b3=', 'b'],
     ['a1 a2 fill b3= c4=', 'c'],
     ['a1 purge b2 b3', 'b'],
+    ['a1= b2 b3', 'b'],
     ['a1 write b2 b3', undefined],
     ['a1 a2 private', undefined],
     ['private hour a1 a2', undefined],

@@ -307,3 +307,9 @@ it('trusts an ETag only if it is strong, and the response is a large file', () =
   expect([of('"1"', 1_000), of('W/"1"', 1e6)]).toEqual([null, null]);
   expect(new Set([null, of('"1"', 1e6), of('"1"', 1e6), of('"2"', 1e6), of('"1"', 2e6)]).size).toBe(4);
 });
+
+it('serves a stored 406 only if the route lists that status', () => {
+  const stored = { ...storedOf({}, TTL), status: 406 };
+  const policies = [LISTED, { ...LISTED, statusTtlSeconds: { 406: 1 } }];
+  expect(policies.map((policy) => lookUp({}, stored, policy).index)).toEqual([null, 0]);
+});
