@@ -40,11 +40,7 @@ export const STALE_IF_ERROR_SECONDS = 86_400;
 /** The part of the policy that matters for stored responses. Shards get it with every lookup. */
 export type ReusePolicy = Pick<
   CachePolicy,
-  | 'requestDirectives'
-  | 'staleWhileRevalidateSeconds'
-  | 'maxTtlSeconds'
-  | 'sessionCookies'
-  | 'shareWithCookies'
+  'requestDirectives' | 'staleWhileRevalidateSeconds' | 'maxTtlSeconds' | 'sessionCookies'
 > & {
   readonly statusTtlSeconds?: CachePolicy['statusTtlSeconds'];
   /** A shard has them in `legacy`. */

@@ -13,7 +13,6 @@ import { type Fields, fieldValue } from '../http/fields.ts';
 import { isHtml } from '../http/is-html.ts';
 import { dateFieldAt, explicitLifetimeMs } from './freshness.ts';
 import type { ReusePolicy } from './policy.ts';
-import { requestCookies } from './request-cookies.ts';
 import { hasTtl, staleUseMs } from './stale-windows.ts';
 import { STATUSES_OF_THE_REQUEST } from './statuses.ts';
 import type { StoredResponse } from './stored-response.ts';
@@ -55,27 +54,13 @@ export function hasOnlyRouteTtl(stored: StoredResponse, policy: ReusePolicy): bo
 }
 
 /**
- * True for a variant by cookies at a URL that nobody without cookies is known to visit. `Vary: Cookie` keeps clients apart,
- * but does not say that a client's basket stays the same, or that its GET has no effect.
- */
-export function isOnlyForCookies(
-  { vary, keyParts, hasAnonymousVariant }: StoredResponse,
-  policy: ReusePolicy,
-): boolean {
-  const cookie = vary.find(([name]) => name === 'cookie')?.[1];
-  if (!cookie || hasAnonymousVariant || policy.shareWithCookies) return false;
-  return requestCookies([['cookie', cookie]], keyParts) === 'unkeyed';
-}
-
-/**
  * True for a response that an earlier release, or the route under other settings, has stored although it may not be
  * shared. It counts as absent, so that it is neither served nor the cause of a request that checks for its withdrawal.
  */
 export function isWronglyShared(stored: StoredResponse, policy: ReusePolicy): boolean {
   const { mayBePersonal, fields, freshUntilAt, receivedAt } = stored;
   if (concernsOneRequest(stored.status, policy)) return true;
-  const wasForCookies = stored.digest !== undefined || isOnlyForCookies(stored, policy);
-  if (wasForCookies && hasOnlyRouteTtl(stored, policy)) return true;
+  if (stored.digest !== undefined && hasOnlyRouteTtl(stored, policy)) return true;
   const needsValidator = !hasTtl(stored) && freshUntilAt + staleUseMs(stored, policy) <= receivedAt;
   if (needsValidator && !hasValidator(fields, receivedAt)) return true;
   return (

@@ -61,8 +61,6 @@ export interface StoredResponse {
   readonly mayBePersonal?: boolean;
   /** Set if clients with cookies have got this same response (coalescing/anonymous-fill.ts). */
   readonly digest?: string;
-  /** Set in a variant for some cookies if the URL was cached for a client without any (sharing-rule.ts). */
-  readonly hasAnonymousVariant?: true | undefined;
   /** A hash of that request's credentials, to distinguish a revoked key from a wrong one. */
   readonly credentialsHash?: number;
   /**

@@ -50,7 +50,6 @@ export function evaluateHeadResponse(
     part: null,
     sliced,
     identity,
-    cached: stored,
     isConfirmed: true,
     requestedAt,
     receivedAt,

@@ -24,13 +24,13 @@ import { dateFieldAt, type Lifetime, lifetimeOf } from '../freshness.ts';
 import { PART_FIELDS, partOf, promoteToFull, rangeRefusal } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf, type RequestIdentity, unsharedIdentity } from '../request-identity.ts';
-import { concernsOneRequest, hasOnlyRouteTtl, isForEveryone, isOnlyForCookies } from '../sharing-rule.ts';
+import { concernsOneRequest, hasOnlyRouteTtl, isForEveryone } from '../sharing-rule.ts';
 import { staleUseMs } from '../stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE, UNDERSTOOD } from '../statuses.ts';
 import { isRedirect, type SlicedBody, type StoredResponse } from '../stored-response.ts';
 import { boundedFreshUntil } from '../ttl-bounds.ts';
 import { hasValidator } from '../validators.ts';
-import { ACCEPT_ENCODING, selectingFieldsOf } from '../variants.ts';
+import { selectingFieldsOf } from '../variants.ts';
 import { isUnusual } from './unusual-request.ts';
 
 export interface ReceivedResponse {
@@ -95,8 +95,8 @@ const STALE_KEEP_MS = 24 * 3_600_000;
 /** Origins may state absurdly long times for stale use. */
 export const STALE_KEEP_MS_MAX = 30 * 24 * 3_600_000;
 
-/** The caller must check that the body is complete. `cached` is a response that is stored for the URL. O(fields). */
-export function decideStorable(exchange: Exchange, policy: CachePolicy, cached?: StoredResponse): Storable {
+/** The caller must check that the body is complete. O(fields). */
+export function decideStorable(exchange: Exchange, policy: CachePolicy, variesByCoding = false): Storable {
   const { request, keyParts, requestedAt, receivedAt } = exchange;
   const response = isRangeRequest(request) ? promoteToFull(exchange.response) : exchange.response;
   // "the request method is understood by the cache": GET. A HEAD response has no body to store.
@@ -112,7 +112,6 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy, cached?:
   const forbids = policy.requestDirectives && namesDirective(parseCacheControl(request.fields), 'no-store');
   if (forbids) return notStored('request-no-store');
 
-  const variesByCoding = cached?.vary.some(([name]) => name === ACCEPT_ENCODING) ?? false;
   const vary = selectingFieldsOf(response, request.fields, policy, variesByCoding);
   // RFC 9111 §4.1: "A stored response with a Vary header field value containing a member "*" always fails to match."
   if (vary === '*') return notStored('vary-star');
@@ -125,11 +124,7 @@ export function decideStorable(exchange: Exchange, policy: CachePolicy, cached?:
 
   const identity = identityOf(request, [...keyParts, ...vary], policy);
   const part = response.status === 206 && isRangeRequest(request) ? partOf(response.fields) : null;
-  return evaluateResponse(
-    response,
-    { keyParts, vary, part, identity, cached, requestedAt, receivedAt },
-    policy,
-  );
+  return evaluateResponse(response, { keyParts, vary, part, identity, requestedAt, receivedAt }, policy);
 }
 
 export interface ResponseContext {
@@ -139,8 +134,6 @@ export interface ResponseContext {
   readonly part: ContentRange | null;
   /** The slices of a head that the origin has confirmed. */
   readonly sliced?: SlicedBody | undefined;
-  /** The response that this one renews, or another of its URL. */
-  readonly cached?: StoredResponse | undefined;
   /** The identity of the request that fetched or revalidated the response. */
   readonly identity: RequestIdentity;
   /** The response was stored for everyone before, and the origin has only confirmed it. Default false. */
@@ -158,7 +151,7 @@ export function evaluateResponse(
   policy: CachePolicy,
 ): Storable {
   const { status, fields } = response;
-  const { identity, cached } = context;
+  const { identity } = context;
   const control = responseControl(fields, policy.targetedFields);
   const { control: cacheControl } = control;
 
@@ -244,8 +237,6 @@ export function evaluateResponse(
     checkUsable(kept, lifetime, freshUntilAt + staleMs, context.receivedAt);
   if (refusal !== null) return notStored(refusal);
 
-  const hasAnonymousVariant =
-    identity.cookies === 'keyed' && cached?.mayBePersonal === false && !isOnlyForCookies(cached, policy);
   const stored: StoredResponse = {
     status,
     fields: kept,
@@ -260,11 +251,9 @@ export function evaluateResponse(
     alwaysValidate,
     mayBePersonal: unshared !== null,
     ...(identity.credentialsHash !== undefined && { credentialsHash: identity.credentialsHash }),
-    ...(hasAnonymousVariant && { hasAnonymousVariant }),
     servesAuthorized,
   };
-  const hadCookies = unshared === 'cookie' || isOnlyForCookies(stored, policy);
-  if (hadCookies && hasOnlyRouteTtl(stored, policy)) return notStored('cookie');
+  if (unshared === 'cookie' && hasOnlyRouteTtl(stored, policy)) return notStored('cookie');
   return { type: 'storable', stored, variant: variantOf(context), keepMs: keepMsOf(stored, policy) };
 }
 

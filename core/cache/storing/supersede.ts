@@ -12,6 +12,7 @@ import { haveSameSource } from '../route-scope.ts';
 import { hasTtl, staleUseMs } from '../stale-windows.ts';
 import { STATUSES_OF_THE_REQUEST } from '../statuses.ts';
 import type { StoredResponse } from '../stored-response.ts';
+import { ACCEPT_ENCODING } from '../variants.ts';
 import { decideStorable, type Exchange, type NotStoredReason, type Storable } from './storable.ts';
 import { isUnusual } from './unusual-request.ts';
 
@@ -44,7 +45,8 @@ const REASONS_OF_THE_CLIENT = new Set<NotStoredReason>([
  * TTL: servers add their caching headers to the refusal of a hotlink too. O(fields).
  */
 export function decideStorableOver(cached: Cached | null, exchange: Exchange, policy: CachePolicy): Storable {
-  const storable = decideStorable(exchange, policy, cached?.stored);
+  const variesByCoding = cached?.stored.vary.some(([name]) => name === ACCEPT_ENCODING);
+  const storable = decideStorable(exchange, policy, variesByCoding);
   if (storable.type !== 'storable' || cached === null) return storable;
   const [{ stored, isSibling }, next] = [cached, storable.stored];
   if (fullResponseStatus(stored) !== 200 || fullResponseStatus(next) === 200) return storable;
@@ -98,7 +100,7 @@ export function confirmsWithdrawal(
     return forbidsSharing(exchange, policy);
   if (!isAboutResource(stored, exchange)) return null;
   const hasSameStatus = fullResponseStatus(exchange.response) === fullResponseStatus(stored);
-  return !hasSameStatus || decideStorable(exchange, policy, stored).type !== 'storable';
+  return !hasSameStatus || decideStorable(exchange, policy).type !== 'storable';
 }
 
 /**

@@ -98,7 +98,7 @@ const isListed = (patterns: readonly string[] | null | undefined, name: string):
 
 /** The operator or the origin has allowed one response for each combination of cookies, and the client has those of `source`. */
 function isKeyedByCookies({ cookies, route }: Exchange, { cookies: fetched, headers }: Fetch): boolean {
-  const varies = headers.vary === 'Cookie' && statesTtl(headers);
+  const varies = headers.vary === 'Cookie';
   const isKeyed = (name: string) => varies || isListed(route.cache?.key?.cookies, name);
   const pairs = Object.entries(fetched);
   return pairs.length > 0 && pairs.every(([name, value]) => isKeyed(name) && cookies[name] === value);

@@ -18,7 +18,6 @@ import { isRefuted, mergeComparisons } from '../../../../core/cache/coalescing/c
 import { withFallback } from '../../../../core/cache/fallback.ts';
 import type { CachePolicy } from '../../../../core/cache/policy.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
-import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { freshen } from '../../../../core/cache/storing/revalidation.ts';
 import { decideStorable, type Exchange } from '../../../../core/cache/storing/storable.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
@@ -151,43 +150,16 @@ describe.each<[string, Partial<CachePolicy>, Headers]>([
     expect(servesWithoutCookies(exchangeOf(UNKNOWN, response), policy)).toBe(false);
   });
 
-  it.each([control('public'), { vary: 'Cookie' }])('applies only without cookies, despite %j', (more) => {
-    expect([isReused({}, more), isReused(UNKNOWN, more)]).toEqual([true, false]);
+  it('applies only without cookies, despite public', () => {
+    expect([{}, UNKNOWN].map((request) => isReused(request, control('public')))).toEqual([true, false]);
   });
 });
 
-it.each<[string, Partial<StoredResponse>]>([
-  ["without a client's cookies", { digest: 'b1' }],
-  ['for the same cookies', { vary: [['cookie', UNKNOWN.cookie]] }],
-])("serves what was stored %s only with the origin's TTL", (_, more) => {
-  const indexes = [TTL, {}].map((response) => lookUp(UNKNOWN, { ...storedOf({}, response), ...more }).index);
-  expect(indexes).toEqual([0, null]);
-});
-
-it("applies a route's TTL despite Vary: Cookie if the route has dealt with the cookies", () => {
-  const exchange = exchangeOf(UNKNOWN, { vary: 'Accept, Cookie' });
-  expect([
-    decideStorable(exchange, LISTED),
-    decideStorable(exchange, { ...LISTED, shareWithCookies: true }),
-    decideStorable({ ...exchange, keyParts: [['cookie:who', '1']] }, LISTED),
-  ]).toMatchObject([{ reason: 'cookie' }, { type: 'storable' }, { type: 'storable' }]);
-});
-
-it("applies a route's TTL despite Vary: Cookie once the page is cached for clients without cookies", () => {
-  const vary = { vary: 'Cookie' };
-  const exchange = exchangeOf(UNKNOWN, vary);
-  const ofOthers = [{ ...TTL, ...vary }, control('public, max-age=60')].map((headers) =>
-    storedOf({ cookie: 'who=2' }, headers),
+it("serves what was fetched without a client's cookies only with the origin's TTL", () => {
+  const indexes = [TTL, {}].map(
+    (response) => lookUp(UNKNOWN, { ...storedOf({}, response), digest: 'b1' }).index,
   );
-  expect(ofOthers.map((cached) => decideStorable(exchange, LISTED, cached).type)).toEqual([
-    'not-stored',
-    'not-stored',
-  ]);
-  const decision = decideStorable(exchange, LISTED, storedOf({}, vary));
-  const renewed =
-    decision.type === 'storable' && freshen(decision.stored, { ...exchange, fields: [] }, LISTED);
-  expect(renewed).toMatchObject({ notStoredReason: null });
-  expect(decision.type === 'storable' && lookUp(UNKNOWN, decision.stored).decision.type).toBe('hit');
+  expect(indexes).toEqual([0, null]);
 });
 
 it('ends fetches without cookies when a 304 withdraws the TTL', () => {

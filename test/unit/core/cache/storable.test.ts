@@ -381,9 +381,9 @@ describe('a response to a request with cookies, on a route with a TTL', () => {
     expect(decisionFor(cookie, [], parts)).toBe(expected);
   });
 
-  it('is stored only if the route opts in, unless it is private', () => {
+  it('is stored if it varies by Cookie or the route opts in, unless it is private', () => {
     const optedIn = { ...route, shareWithCookies: true };
-    expect(decisionFor('sid=1', [['vary', 'Cookie']])).toBe('cookie');
+    expect(decisionFor('sid=1', [['vary', 'Cookie']])).toBe('stored');
     expect(decisionFor('sid=1', [], [], optedIn)).toBe('stored');
     expect(decisionFor('sid=1', [['cache-control', 'private']], [], optedIn)).toBe('private');
   });

@@ -14,7 +14,7 @@ export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; rou
   if (policy === undefined) {
     const { requestDirectives, staleWhileRevalidateSeconds, maxTtlSeconds, maxSlicedBytes, sessionCookies } =
       route.cache;
-    const { statusTtlSeconds, shareWithCookies } = route.cache;
+    const { statusTtlSeconds } = route.cache;
     const routedSince =
       snapshot.routedSince?.[snapshot.config.routes.indexOf(route)] ?? Number.MAX_SAFE_INTEGER;
     const legacy = legacyRulesOf(route, routedSince);
@@ -24,7 +24,6 @@ export function reusePolicyOf({ snapshot, route }: { snapshot: EdgeSnapshot; rou
       maxTtlSeconds,
       legacy,
       ...(Object.keys(statusTtlSeconds).length > 0 && { statusTtlSeconds }),
-      ...(shareWithCookies && { shareWithCookies }),
       ...(sessionCookies && { sessionCookies }),
       ...(maxSlicedBytes > 0 && { maxSlicedBytes }),
     };
