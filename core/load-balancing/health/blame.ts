@@ -23,9 +23,10 @@ export function isBeyondUrls(evidence: Evidence, span: Span): boolean {
   return failed('path', evidence, span).size >= MANY_PATHS || isServedByPeer(evidence, span);
 }
 
-/** True if no one broken part of the site explains the failures. */
+/** True if no one broken part of the site explains the failures. Each endpoint counts once, however often it is polled. */
 export const isSiteWide = (evidence: Evidence, span: Span): boolean =>
-  failed('section', evidence, span).size >= MANY_SECTIONS || failsUsualRequests(evidence, span);
+  failed('section', evidence, span).size >= MANY_SECTIONS ||
+  failsMost([...new Set(evidence.served.endpoint)], evidence, span);
 
 export const failsManyClients = (evidence: Evidence, span: Span): boolean =>
   failed('client', evidence, span).size >= MANY_CLIENTS;
@@ -45,9 +46,12 @@ export function isServedByPeer({ backend, peers }: Evidence, span: Span): boolea
 }
 
 /** True if the backend fails the endpoints of most requests that the pool has served, as that of an API with a few. */
-export function failsUsualRequests(evidence: Evidence, span: Span): boolean {
-  const [usual, broken] = [evidence.served.endpoint, failed('endpoint', evidence, span)];
-  return usual.filter((endpoint) => broken.has(endpoint)).length > USUAL_RATIO * usual.length;
+export const failsUsualRequests = (evidence: Evidence, span: Span): boolean =>
+  failsMost(evidence.served.endpoint, evidence, span);
+
+function failsMost(endpoints: readonly number[], evidence: Evidence, span: Span): boolean {
+  const broken = failed('endpoint', evidence, span);
+  return endpoints.filter((endpoint) => broken.has(endpoint)).length > USUAL_RATIO * endpoints.length;
 }
 
 /**

@@ -52,7 +52,9 @@ function mayBeShared(evidence: Evidence, parameters: OutlierParameters): boolean
   // A wrong guess costs little beside a sound peer, but a fallback pool may be a maintenance page.
   const hasPeer = hasAlternative(evidence, parameters);
   if (isSiteWide(evidence, run)) return !hasPeer && !occasion.isUntested;
-  return !(hasPeer && failsManyClients(evidence, run));
+  // It would also cost sticky clients their sessions, so a retest decides wherever it can.
+  if (!hasPeer || (!occasion.isUntested && run.some(({ keys }) => keys && keys.pin !== null))) return true;
+  return !failsManyClients(evidence, run) && !failsUsualRequests(evidence, run);
 }
 
 function hasAlternative(evidence: Evidence, { intervalMs }: OutlierParameters): boolean {

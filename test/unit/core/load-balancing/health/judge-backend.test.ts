@@ -186,6 +186,13 @@ describe('errors that every backend may share', () => {
       'eject',
       { occasion: { type: 'gateway-error', isUntested: true } },
     ],
+    ['they are of five sticky clients', `a*+ ${[...'ghijk'].map((n) => `a*-${n}/t/${n} `).join('')}`, 'test'],
+    [
+      'no page can be tested, and only a much polled URL fails',
+      `a*+/y ${'a*+/x '.repeat(9)}${URL_X}${URL_X}`,
+      'spare',
+      { peers: new Set(), hasFallback: true, occasion: { type: 'gateway-error', isUntested: true } },
+    ],
     ['they are in three folders', inFolders('tttuv'), 'test'],
     ['they are in four folders, beside an idle peer', inFolders('ttuvw'), 'eject'],
     ['the peer fails too', `b*- ${inFolders('ttuvw')}`, 'test'],
