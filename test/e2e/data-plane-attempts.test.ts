@@ -519,7 +519,7 @@ describe('a hedge', () => {
 
 describe('a pool at its concurrency limit', () => {
   it('queues requests for a permit in arrival order', async () => {
-    origin('a').script(slow(150));
+    const releases = Array.from({ length: 6 }, (_, n) => origin('a').hold({ on: `/${n}` }));
     const served: number[] = [];
     const pending: Promise<unknown>[] = [];
     for (let n = 0; n < 6; n++) {
@@ -528,6 +528,11 @@ describe('a pool at its concurrency limit', () => {
       // sent.
       if (n < 2) await waitUntil(() => origin('a').ledger.entries({ on: `/${n}` }).length === 1);
       else await product.admin('/v1/config');
+    }
+    // Two requests that get their permits together could overtake each other on their way to the origin.
+    for (const [n, release] of releases.entries()) {
+      await waitUntil(() => entries('a').length >= Math.min(n + 2, 6));
+      release();
     }
     await Promise.all(pending);
     expect(served.length).toBe(6);
