@@ -1,8 +1,10 @@
 // Plans a purge: which shards it affects, and the commands that each must commit. Request ids are derived from the
 // purge's id, so a shard that receives a command twice applies it once. A URL lies in one shard. Prefixes may lie in
 // every shard that holds responses, namespaces in every shard that holds key-value entries, tags in both.
+
 import { marksOfPurge } from '../replication/state/change-marks.ts';
 import type { Command, PurgeSelector } from '../replication/state/commands.ts';
+import { PLANNED_PURGE_PREFIX } from '../replication/state/purge-scope.ts';
 import { type EntryKind, type Holder, mayHold, type SlotOwners, shardOfKey } from '../sharding/key-owners.ts';
 import type { PurgeSelection } from './purge-selection.ts';
 
@@ -36,12 +38,6 @@ export interface ShardPurge<G extends PurgedGroup> {
   readonly commands: readonly NamedCommand[];
 }
 
-const REQUEST_PREFIX = 'purge/';
-
-/** False for the invalidation that an edge sends straight to a shard, as after a POST. */
-export const isPlannedPurge = ({ reqId }: { readonly reqId: string }): boolean =>
-  reqId.startsWith(REQUEST_PREFIX);
-
 /**
  * Shards come in the order of the map; those that the purge does not concern are left out. O(keys + scopes × shards).
  */
@@ -51,7 +47,7 @@ export function planPurge<G extends PurgedGroup>(
   selection: PurgeSelection,
 ): ShardPurge<G>[] {
   const named = (idSuffix: string, selector: PurgeSelector, soft: boolean): NamedCommand => ({
-    reqId: `${REQUEST_PREFIX}${purgeId}/${idSuffix}`,
+    reqId: `${PLANNED_PURGE_PREFIX}${purgeId}/${idSuffix}`,
     command: { type: 'purge', selector, ...(soft ? { soft } : {}) },
   });
   const scopes = scopesIn(selection).map(({ idSuffix, selector, soft }) => ({

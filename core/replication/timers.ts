@@ -71,7 +71,12 @@ export function armResend(step: Step, primary: PrimaryState): void {
   }
   const waiting = primary.waitingReads[0];
   if (waiting !== undefined) due = Math.min(due, waiting.since + state.limits.readWaitMs);
-  if (!Number.isFinite(due) || (primary.resendAt !== null && primary.resendAt <= due)) return;
+  // An object with a pending timer is billed for its duration.
+  if (due === Infinity && primary.resendAt !== null) {
+    primary.resendAt = null;
+    setTimer(step, 'resend', null);
+  }
+  if (due >= (primary.resendAt ?? Infinity)) return;
   primary.resendAt = due;
   setTimer(step, 'resend', Math.max(0, due - nowMs));
 }

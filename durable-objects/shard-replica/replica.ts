@@ -5,12 +5,12 @@
 import { unfinishedRestore } from '../../core/backup/restore-marker.ts';
 import { free } from '../../core/cache/coalescing/segments.ts';
 import type { Verdict } from '../../core/cache/coalescing/verdicts.ts';
-import { isPlannedPurge } from '../../core/purging/plan-purge.ts';
 import { isNearCapacity } from '../../core/replication/primary/near-capacity.ts';
 import { heldTotals } from '../../core/replication/reads/survivor.ts';
 import type { FillToken, PurgeSelector } from '../../core/replication/state/commands.ts';
 import { isRetired } from '../../core/replication/state/gate.ts';
 import { NEWEST_PROTOCOL } from '../../core/replication/state/messages.ts';
+import { isPlannedPurge } from '../../core/replication/state/purge-scope.ts';
 import { beginStep } from '../../core/replication/state/step.ts';
 import { logEndIn, replicaStatus } from '../../core/replication/status.ts';
 import type {

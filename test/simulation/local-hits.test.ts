@@ -11,7 +11,7 @@ import { WORLDWIDE_RECIPE } from '../../tools/bench/world/new-project.ts';
 import { startMeter, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import { CACHE_MS } from '../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun, WorldTarget } from '../../tools/cost/meter/world-protocol.ts';
-import { bundleWorld } from './purges/edge-mutants.ts';
+import { bundleWorld, VARIANT_MUTANT } from './purges/edge-mutants.ts';
 import { purgeOf } from './purges/purge-run.ts';
 
 /** Isolates: one beside the shard, and two in Sydney. */
@@ -54,7 +54,12 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 /** `expected` is "local" or "remote", followed by a page's version, a purge's guarantee or an error's status. */
 type Step = readonly [second: number, isolate: number, target: WorldTarget, expected?: string];
 
-async function check(config: ConfigDocument, steps: readonly Step[], more: Partial<WorldRun> = {}) {
+async function check(
+  config: ConfigDocument,
+  steps: readonly Step[],
+  more: Partial<WorldRun> = {},
+  world = bundle,
+) {
   const run: WorldRun = {
     seed: 1,
     centers: CENTERS,
@@ -64,7 +69,7 @@ async function check(config: ConfigDocument, steps: readonly Step[], more: Parti
     untilMs: 1_000 * Math.ceil((steps.at(-1)?.[0] ?? 0) + 2),
     ...more,
   };
-  const meter = await startMeter(bundle, config);
+  const meter = await startMeter(world, config);
   const result = await meter.post<WorldResult>('world', run).finally(meter.stop);
   const seen = result.answers.map(([outcome, waitMs], i) => {
     const { status, versions = [], text = '{}' } = result.contents[i] ?? {};
@@ -101,6 +106,51 @@ describe('a data center', () => {
       ],
       { centers: [...CENTERS, 8] },
     );
+  });
+
+  it('keeps its copies through reloads, further variants and the largest purge, unless they change the page', async () => {
+    const [file, large] = [
+      get('file', 'maxAge=86400&etag=1'),
+      get('large', 'maxAge=86400&etag=1&bytes=300000'),
+    ];
+    const english = get('text', 'maxAge=86400&vary=X-Lang', { 'x-lang': 'en' });
+    const names = Array.from({ length: 1_000 }, (_, n) => `other${n}`);
+    const urls = names.map((name) => `https://shop.test/${name}/`);
+    await check(SITE, [
+      ...[file, large, english, PAGE, get('form')].map((target): Step => [0, FAR, target]),
+      ...[1, 2, 3].map((second): Step => [second, FAR, large]),
+      ...[file, large, PAGE].map(
+        (target): Step => [5, HOME, { ...target, headers: { 'cache-control': 'max-age=0' } }],
+      ),
+      [5, HOME, { ...english, headers: { 'x-lang': 'de' } }],
+      [5, HOME, { ...get('form'), method: 'POST' }],
+      [6, HOME, purgeOf({ urls, prefixes: urls, tags: names, namespaces: names })],
+      [60, NEIGHBOR, get('first')],
+      [61, NEIGHBOR, file, 'local'],
+      [61, NEIGHBOR, english, 'local'],
+      [61, NEIGHBOR, PAGE, 'remote 1'],
+      [61, NEIGHBOR, get('form'), 'remote'],
+      [62, FAR, get('second')],
+      [63, FAR, large, 'local'],
+    ]);
+  });
+
+  it('drops a copy for everybody once the page varies by cookie, which a mutant does not', async () => {
+    const page = get('page', 'maxAge=86400&changesAt=3000&laterVary=Cookie');
+    const play = (expected: string, world: Bundle) =>
+      check(
+        SITE,
+        [
+          [0, FAR, page],
+          [5, HOME, { ...page, headers: { 'cache-control': 'no-cache' } }],
+          [20, FAR, get('first')],
+          [21, FAR, { ...page, headers: { cookie: 'user=1' } }, expected],
+        ],
+        {},
+        world,
+      );
+    await play('remote 1', bundle);
+    await play('local 0', await bundleWorld(join(scratch, 'mutant'), [VARIANT_MUTANT]));
   });
 
   it('serves a stale copy, and refreshes it once for everybody', async () => {
@@ -205,6 +255,23 @@ describe('the recipe for a worldwide site', () => {
     ]);
     expect(originRequests).toEqual({ 'origin.test': 1 });
   });
+
+  it.each([2_000, 60_000])(
+    'marks a hit in grace and gives browsers no TTL for it, with a configMs of %i',
+    async (configMs) => {
+      const page = { ...PAGE, keepsHeaders: ['cache-status', 'cache-control'] };
+      const routes = [{ ...route, response: { setHeaders: { 'Cache-Control': 'max-age=600' } } }];
+      const { contents } = await check({ ...RECIPE, routes, staleness: { configMs } }, [
+        [0, FAR, PAGE],
+        [30, FAR, page, 'local 0'],
+        [30, FAR, { ...page, headers: { 'if-none-match': '"0"' } }, 'local 304'],
+        [30.5, FAR, page, 'local 0'],
+      ]);
+      const inGrace = [expect.stringMatching(/hit; ttl=\d+; detail=grace$/), 'max-age=0'];
+      const checked = [expect.stringMatching(/hit; ttl=\d+$/), 'max-age=600'];
+      expect(contents.slice(1).map((one) => one?.headers)).toEqual([inGrace, inGrace, checked]);
+    },
+  );
 
   it('gives no grace to a copy whose purge the isolate has heard of', async () => {
     await check(RECIPE, [

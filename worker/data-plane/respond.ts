@@ -5,7 +5,7 @@ import { formatHttpDate } from '../../core/http/http-date.ts';
 import { applyCors } from '../../core/site-rules/cors.ts';
 import { withLingeringClose } from '../../runtime/linger.ts';
 import { releaseOfUpload } from './attempts/upload-timeouts.ts';
-import { addAffinityCookie } from './cache/response/build-response.ts';
+import { addAffinityCookie, limitTtlInGrace } from './cache/response/build-response.ts';
 import { bodyOf } from './origin/origin-message.ts';
 import { type EdgeError, edgeError, forVisitor } from './request/edge-error.ts';
 import { type IncomingRequest, requestIdOf } from './request/request-context.ts';
@@ -30,6 +30,7 @@ const FILTERS: readonly ResponseFilter[] = [
   addRateHeaders,
   applyRouteHeaders,
   keepBrowserTtl,
+  limitTtlInGrace,
   addAffinityCookie,
   addAuthHeaders,
   addCorsHeaders,

@@ -1,8 +1,8 @@
-// Keeps the browsers' TTL from being used up by a longer TTL at the edge. Browsers count a response's age against
+// Adjusts the browsers' TTL, which a longer TTL at the edge must not use up. Browsers count a response's age against
 // `max-age`, so they would get only stale responses for most of the edge's TTL. RFC 9213 §2.3 names the remedy: to
 // update Age and Date.
 import { directiveSeconds, parseCacheControl } from '../../http/caching/cache-control.ts';
-import type { EditableHeaders } from '../../http/caching/keep-private.ts';
+import { DIRECTIVE, type EditableHeaders, isControl } from '../../http/caching/keep-private.ts';
 import { formatHttpDate } from '../../http/http-date.ts';
 import { ageSecondsOf, type StoredResponse } from '../stored-response.ts';
 
@@ -21,4 +21,20 @@ export function restartBrowserTtl(headers: EditableHeaders, stored: StoredRespon
   if (stored.freshUntilAt - stored.bornAt <= statedSeconds * 1000) return;
   if (headers.get('age') !== null) headers.set('age', '0');
   if (headers.get('date') !== null) headers.set('date', formatHttpDate(nowMs));
+}
+
+const OF_LIFETIME = /^(?:max-age|s-maxage|cache-maxage|stale-while-revalidate)\b/i;
+
+/**
+ * For a response that may have been purged: browsers and caches in front must revalidate it before they use it again.
+ * One that is `immutable` has no newer version to miss (RFC 8246).
+ */
+export function endBrowserTtl(headers: EditableHeaders): void {
+  const directivesOf = (name: string) => (headers.get(name)?.match(DIRECTIVE) ?? []).map((one) => one.trim());
+  if (directivesOf('cache-control').some((one) => one.toLowerCase() === 'immutable')) return;
+  for (const name of new Set(['cache-control', ...[...headers.keys()].filter(isControl)]))
+    headers.set(
+      name,
+      [...directivesOf(name).filter((one) => !OF_LIFETIME.test(one)), 'max-age=0'].join(', '),
+    );
 }

@@ -1,7 +1,14 @@
 // Selects the stored response of a URL that matches a request (RFC 9111 §4.1).
+
 import { bestLanguage } from '../../http/accept-language.ts';
-import { isSameSelection, matchesSelecting, type SelectingFields } from '../../http/caching/vary.ts';
+import {
+  haveSameNames,
+  isSameSelection,
+  matchesSelecting,
+  type SelectingFields,
+} from '../../http/caching/vary.ts';
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
+import { haveSameSource } from '../route-scope.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING, isBetterCoded, servesCoding } from '../variants.ts';
 
@@ -50,6 +57,27 @@ function matchesRequest(stored: StoredResponse, fields: Fields): boolean {
   return unmatched.length < vary.length && matchesSelecting(unmatched, fields);
 }
 
+/** If all variants of a route and pool depend on the same fields, only a coding or a language lets two match one request. */
+export function varyOnSameFields(one: StoredResponse, other: StoredResponse): boolean {
+  if (!haveSameSource(one, other)) return true;
+  return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
+}
+
+/** For two responses that vary on the same fields. Tries each header with the values that either is known to match. */
+export function mayMatchSameRequest(a: StoredResponse, b: StoredResponse): boolean {
+  const overlapsIn = ([name, ofA]: SelectingFields[number]): boolean => {
+    const ofB = new Map(b.vary).get(name) ?? null;
+    const both = [
+      { ...a, vary: [[name, ofA] as const] },
+      { ...b, vary: [[name, ofB] as const] },
+    ];
+    const matchesBoth = (value: string | null = null) =>
+      both.every((stored) => matchesRequest(stored, value === null ? [] : [[name, value]]));
+    return ofA === ofB || [ofA, ofB, '*', fieldValue(a.fields, 'content-language')].some(matchesBoth);
+  };
+  return isSameSelection(a.keyParts, b.keyParts) && a.vary.every(overlapsIn);
+}
+
 function isPreferredLanguage({ fields: of }: StoredResponse, fields: Fields): boolean {
   const language = fieldLines(of, 'content-language');
   if (language.length !== 1) return false;
@@ -61,7 +89,7 @@ function isPreferredLanguage({ fields: of }: StoredResponse, fields: Fields): bo
  * One client with an older coding must not displace the better one for all others. That one gives way once a response
  * has arrived after its expiry, since the origin may have stopped using it.
  */
-function isPreferred(a: StoredResponse, b: StoredResponse): boolean {
+export function isPreferred(a: StoredResponse, b: StoredResponse): boolean {
   const [newer, older] = isNewer(a, b) ? [a, b] : [b, a];
   const keepsPlace =
     older.part === null && older.freshUntilAt > newer.receivedAt && isBetterCoded(older, newer);

@@ -14,7 +14,7 @@ export interface EditableHeaders {
 export const isControl = (name: string): boolean =>
   /(?:^|-)cache-control$|^(?:surrogate|edge)-control$/.test(name);
 
-const DIRECTIVE = /(?:"[^"]*"|[^,])+/g;
+export const DIRECTIVE = /(?:"[^"]*"|[^,])+/g;
 const OF_SHARING = /^(?:public|s-maxage)\b/i;
 const OF_CDN_TTL = /^(?:public|s-maxage|max-age|cache-maxage|!no-store)\b/i;
 

@@ -5,16 +5,17 @@
 
 import { marksOfKey } from '../state/change-marks.ts';
 import type { CommandOf, CommandResult, FillRefusal } from '../state/commands.ts';
-import { copyEndsAt, recordChange } from '../state/copies.ts';
-import { type ReplicaLimits, TOMBSTONE_TTL_MS } from '../state/limits.ts';
+import { recordChange } from '../state/copies.ts';
+import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
-import { readRowHeads, readRows, readTombstone } from '../state/overlay.ts';
+import { readRowHeads, readTombstone } from '../state/overlay.ts';
 import { isPurgedSince, visibilityOf } from '../state/row-visibility.ts';
 import { rowBytes } from '../state/sizes.ts';
 import type { Step } from '../state/step.ts';
-import type { Row, RowHead } from '../state/store.ts';
+import type { RowHead } from '../state/store.ts';
 import { compareViewstamps, isNewer } from '../state/viewstamp.ts';
 import { removeAll } from './apply-removal.ts';
+import { affectsCachedCopies } from './fill-changes.ts';
 import { removeRow, storeRow } from './rows.ts';
 
 type Fill = CommandOf<'fill'>;
@@ -48,30 +49,6 @@ export function applyFill(step: Step, point: ApplyPoint, command: Fill): Command
     value,
   });
   return { type: 'filled' };
-}
-
-/**
- * Whether edges must drop their copies of the key. Those of a purged response ended with the purge, and those of a stale
- * one outlast its refresh for as long as HTTP allows.
- */
-function affectsCachedCopies({ state, store }: Step, { t }: ApplyPoint, fill: Fill): boolean {
-  const { overlay, limits } = state;
-  const rows = readRows(overlay, store, fill.key).filter(
-    (row) => visibilityOf(overlay, store, row, t).type !== 'purged',
-  );
-  if (rows.some((row) => copyEndsAt(row, limits) > t)) return true;
-  return rows.length > 0 && !rows.some((row) => isRefreshOf(row, fill, t, limits));
-}
-
-/**
- * A purge of a new tag would miss the old copies. A fill that expires sooner withdraws the response, and so may one that
- * has lost its TTL, since the origin then wants to see every request.
- */
-function isRefreshOf(row: Row, fill: Fill, t: number, { freshMsOf }: ReplicaLimits): boolean {
-  const known = new Set(row.tags);
-  const hasTtl = ({ value }: Row | Fill) => (freshMsOf(value.meta) ?? 0) > 0;
-  if (row.variant !== fill.variant || fill.tags.some((tag) => !known.has(tag))) return false;
-  return t + fill.ttlMs >= (row.expireAt ?? 0) && (hasTtl(fill) || !hasTtl(row));
 }
 
 /** True if a purge by tag, by prefix or of everything has come after the token, or its stamp may be forgotten. */
@@ -120,5 +97,7 @@ function evictVariants(step: Step, point: ApplyPoint, fill: Fill, siblings: read
   }
   if (others.length < variantsMax) return;
   const [oldest] = others.sort((a, b) => compareViewstamps(a.viewstamp, b.viewstamp) || a.item - b.item);
-  if (oldest !== undefined) removeRow(step, oldest);
+  if (oldest === undefined) return;
+  removeRow(step, oldest);
+  recordChange(step, point, marksOfKey(oldest.key));
 }

@@ -19,7 +19,7 @@ import { mixHash } from '../state/digest.ts';
 import type { ApplyPoint } from '../state/log-entry.ts';
 import { updateMaintenance } from '../state/maintenance-record.ts';
 import { deleteInvalidations, readInvalidation, setInvalidation } from '../state/overlay.ts';
-import { scopeOf } from '../state/purge-scope.ts';
+import { isPlannedPurge, scopeOf } from '../state/purge-scope.ts';
 import type { Step } from '../state/step.ts';
 import type { PurgeStamp } from '../state/store.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
@@ -43,7 +43,8 @@ export function leavesStamp(command: Command): boolean {
 export function applyPurge(step: Step, point: ApplyPoint, reqId: string, command: Purge): CommandResult {
   const { selector } = command;
   if (selector.type === 'url' && command.soft !== true) {
-    removeAll(step, point, selector.key);
+    // An operator's purge must also reach the copies of a row that a rollback or an earlier release has silently removed.
+    removeAll(step, point, selector.key, isPlannedPurge({ reqId }));
     return { type: 'purged' };
   }
   const { overlay, head } = step.state;

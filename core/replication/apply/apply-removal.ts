@@ -46,8 +46,9 @@ export function applyRemoval(
   if (intent !== undefined && liveRow(step, row.key, '', intent.point.t) !== undefined) return done;
   removeRow(step, row);
   if (command.type === 'evict' && isKvEntryKey(row.key)) countEviction(step, point, row.key);
-  // If a row expired or was purged, copies of it have expired too, or may not be used.
-  if (command.type === 'evict' || (command.type === 'expire' && !isAgeKnown(step, row)))
+  // The copies of a purged row ended with the purge. Those of an expired response may have a longer stale window.
+  const haveCopiesExpired = isKvEntryKey(row.key) && isAgeKnown(step, row);
+  if (command.type === 'evict' || (command.type === 'expire' && !haveCopiesExpired))
     recordChange(step, point, marksOfKey(row.key));
   // The row's `born` rejected older fills, so a tombstone must take over. Below the fill floor no such fill is left.
   if (isNewer(row.born, head.fillFloor)) leaveTombstone(step, row.key, row.born, point);
@@ -61,9 +62,18 @@ function countEviction({ state: { primary } }: Step, { stamp }: ApplyPoint, key:
   primary.evicted.set(namespace, (primary.evicted.get(namespace) ?? 0) + 1);
 }
 
-/** Removes every variant, and refuses those that are still being fetched. */
-export function removeAll(step: Step, point: ApplyPoint, key: string): void {
-  for (const row of readRowHeads(step.state.overlay, step.store, key)) removeRow(step, row);
+/**
+ * Removes every variant, and refuses those that are still being fetched. A URL without a row has no usable copy, since
+ * each removal of a response has ended its copies.
+ */
+export function removeAll(
+  step: Step,
+  point: ApplyPoint,
+  key: string,
+  isAlwaysChange = isKvEntryKey(key),
+): void {
+  const rows = readRowHeads(step.state.overlay, step.store, key);
+  for (const row of rows) removeRow(step, row);
   leaveTombstone(step, key, point.stamp, point);
-  recordChange(step, point, marksOfKey(key));
+  if (rows.length > 0 || isAlwaysChange) recordChange(step, point, marksOfKey(key));
 }

@@ -1,7 +1,9 @@
 // Decides how long an edge may serve copies (shard entries cached in its memory, or by other edges in the data center's
 // cache) without exceeding the staleness bound. A copy that no known change affects (known-changes.ts) counts as read
 // at the newest known log position, and is as fresh as the shard's replies from there (group-freshness.ts).
+
 import type { CacheValidity } from '../state/client-requests.ts';
+import { DEFAULT_LIMITS } from '../state/limits.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 import { GroupFreshness } from './group-freshness.ts';
 import { KnownChanges } from './known-changes.ts';
@@ -32,11 +34,16 @@ interface Group {
   /** The changes are known up to this position. */
   appliedT: number;
   position: Viewstamp;
+  /** The changes are known only from a neighbor's partial list, so the shard remembers earlier ones. */
+  isPartial: boolean;
 }
 
 /** More groups than any shard map has. Beyond this all are evicted, which only costs more shard calls. */
 const GROUPS_MAX = 1_024;
-const MARKS_MAX = 1_024;
+/** The groups share this many marks, which take about 20 MB. */
+const TOTAL_MARKS_MAX = 262_144;
+/** A reply for the whole data center repeats this many changes, which the neighbors may have missed. */
+const SHARED_MARKS = 256;
 
 export class CopyFreshness {
   readonly #byChange = new GroupFreshness();
@@ -44,17 +51,33 @@ export class CopyFreshness {
   readonly #marksMax: number;
 
   /** `marksMax`: how many changed keys and scopes of a group are remembered. Copies from before them become invalid. */
-  constructor(marksMax = MARKS_MAX) {
+  constructor(marksMax = DEFAULT_LIMITS.changesMax) {
     this.#marksMax = marksMax;
   }
 
   /** The logged time of the newest known change. A read sends it, and the replica lists the changes after it. */
   lastSeenChangeAt(groupId: string): number {
-    return this.#groups.get(groupId)?.changes.seenT ?? 0;
+    return this.#changesToExtend(groupId)?.seenT ?? 0;
   }
 
-  /** Records the reply to a read at `position`. `until` is from `copyUsableUntil`. */
-  recordRead(groupId: string, terms: CacheValidity, position: Viewstamp, until: number): void {
+  /** What a read sends instead if its reply is shared. The whole list is too long to be read at every renewal. */
+  sharedChangesFrom(groupId: string): number {
+    return this.#changesToExtend(groupId)?.before(SHARED_MARKS) ?? 0;
+  }
+
+  #changesToExtend(groupId: string): KnownChanges | undefined {
+    const group = this.#groups.get(groupId);
+    return group?.isPartial ? undefined : group?.changes;
+  }
+
+  /** Records the reply to a read at `position`. `until` is from `copyUsableUntil`, and `isPartial` from a neighbor's `Renewal`. */
+  recordRead(
+    groupId: string,
+    terms: CacheValidity,
+    position: Viewstamp,
+    until: number,
+    isPartial = false,
+  ): void {
     const { appliedT, changedT, boundMs, changes: { afterT, list } = { afterT: changedT, list: [] } } = terms;
     this.#byChange.record(groupId, changedT, until, boundMs);
     let group = this.#groups.get(groupId);
@@ -62,10 +85,11 @@ export class CopyFreshness {
     if (group !== undefined && changedT < group.changes.fromT) return;
     if (group === undefined || !group.changes.connectsAt(afterT)) {
       if (this.#groups.size >= GROUPS_MAX) this.#groups.clear();
-      group = { changes: new KnownChanges(afterT, this.#marksMax), appliedT, position };
+      group = { changes: new KnownChanges(afterT), appliedT, position, isPartial };
       this.#groups.set(groupId, group);
     }
-    group.changes.add(list);
+    group.isPartial &&= isPartial;
+    group.changes.add(list, Math.min(this.#marksMax, TOTAL_MARKS_MAX / this.#groups.size));
     if (appliedT > group.appliedT) Object.assign(group, { appliedT, position });
   }
 

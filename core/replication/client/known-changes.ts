@@ -11,14 +11,12 @@ export class KnownChanges {
   readonly #changedAt = new Map<number, number>();
   /** The logged times of recent changes, the oldest first. */
   readonly #times = new Set<number>();
-  readonly #marksMax: number;
 
   /** `fromT`: the logged time of a change, or 0. */
-  constructor(fromT: number, marksMax: number) {
+  constructor(fromT: number) {
     this.#fromT = fromT;
     this.#seenT = fromT;
     this.#times.add(fromT);
-    this.#marksMax = marksMax;
   }
 
   get fromT(): number {
@@ -30,6 +28,11 @@ export class KnownChanges {
     return this.#seenT;
   }
 
+  /** The logged time of the change before the newest `count` marks; 0 if no more are known. O(marks). */
+  before(count: number): number {
+    return [...this.#changedAt.values()].at(-count - 1) ?? 0;
+  }
+
   /**
    * Whether a list of the changes after this one leaves no gap. An unknown time within the range does not connect
    * either: it comes from a storage that was rolled back.
@@ -39,7 +42,7 @@ export class KnownChanges {
   }
 
   /** Records the changes. The caller must have checked with `connectsAt` that they leave no gap. O(changes). */
-  add(changes: readonly Change[]): void {
+  add(changes: readonly Change[], marksMax: number): void {
     for (const [t, mark] of changes) {
       this.#times.add(t);
       this.#seenT = Math.max(this.#seenT, t);
@@ -47,7 +50,7 @@ export class KnownChanges {
       this.#changedAt.delete(mark);
       this.#changedAt.set(mark, t);
     }
-    if (changes.length > 0) this.#trim();
+    if (changes.length > 0) this.#trim(marksMax);
   }
 
   /**
@@ -57,14 +60,14 @@ export class KnownChanges {
     return appliedT >= this.#fromT && marks.every((mark) => (this.#changedAt.get(mark) ?? 0) <= appliedT);
   }
 
-  #trim(): void {
+  #trim(marksMax: number): void {
     for (const [mark, t] of this.#changedAt) {
-      if (this.#changedAt.size <= this.#marksMax) break;
+      if (this.#changedAt.size <= marksMax) break;
       this.#changedAt.delete(mark);
       this.#fromT = Math.max(this.#fromT, t);
     }
     for (const t of this.#times) {
-      if (this.#times.size <= this.#marksMax) break;
+      if (this.#times.size <= marksMax) break;
       this.#times.delete(t);
     }
   }

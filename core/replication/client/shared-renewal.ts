@@ -13,6 +13,8 @@ export interface Renewal {
   readonly sentAt: number;
   readonly roundTripMs: number;
   readonly caller: string;
+  /** The caller has asked only for the newest changes. */
+  readonly isPartial?: boolean;
 }
 
 export interface SharedRenewal {

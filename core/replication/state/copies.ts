@@ -7,8 +7,8 @@
 // seen, so that other copies stay valid. The list is stored with the head. Where it does not reach back far enough,
 // all copies are invalid.
 //
-// The refresh of a stale response is no change (apply-fill.ts), and neither is its expiry, since HTTP's rules end those
-// copies. The group's time runs evenly only within one instance of one primary, so each instance marks the log before
+// Many fills are no change (fill-changes.ts), and neither is the expiry of a key-value entry, whose copies expire with
+// it. The group's time runs evenly only within one instance of one primary, so each instance marks the log before
 // its first op that depends on time. What was written before the mark may expire early, which does count as a change.
 import { isKvEntryKey } from '../../sharding/entry-key.ts';
 import type { Command } from './commands.ts';
@@ -18,22 +18,36 @@ import type { ReplicaState } from './replica-state.ts';
 import type { Step } from './step.ts';
 import type { Change, ChangeList, Row, RowHead, StoredChanges } from './store.ts';
 
+/** The list is compacted once for each such share of its limit, so that a change takes amortized constant time. */
+const BATCH_RATIO = 1 / 32;
+
 /** Records a change: copies with one of these marks may be invalid if they were read before this op. */
 export function recordChange({ state }: Step, { t }: ApplyPoint, marks: readonly number[]): void {
   state.head.changedT = t;
   const { recentChanges: recent, limits } = state;
   for (const mark of marks) recent.list.push([t, mark]);
-  if (recent.list.length > limits.changesMax && holdsResponses(state)) dropRepeats(recent.list);
-  while (recent.list.length > limits.changesMax) recent.afterT = (recent.list.shift() as Change)[0];
+  // The count is not stored, so the first change after a boot compacts.
+  recent.added = (recent.added ?? Infinity) + marks.length;
+  const batch = Math.floor(BATCH_RATIO * limits.changesMax);
+  if (recent.added <= batch) return;
+  recent.added = 0;
+  dropRepeats(recent.list, batch);
+  const kept = holdsResponses(state) ? limits.changesMax + batch : batch + 1;
+  const forgotten = recent.list.splice(0, recent.list.length - kept);
+  recent.afterT = forgotten.at(-1)?.[0] ?? recent.afterT;
 }
 
 /** Edges copy only responses, so other shards need not pay for a list that reaches far back. */
 const holdsResponses = ({ head }: ReplicaState): boolean => head.httpBytes > 0;
 
-/** Only the last change of a mark matters, so a busy form must not push the other changes off the list. */
-function dropRepeats(list: Change[]): void {
+/**
+ * Only the last change of a mark matters, so a busy form must not push the other changes off the list. The `newest` stay,
+ * because an edge whose last change is not listed gets the whole list.
+ */
+function dropRepeats(list: Change[], newest: number): void {
   const lastOf = new Map(list.map((change) => [change[1], change]));
-  list.splice(0, list.length, ...list.filter((change) => lastOf.get(change[1]) === change));
+  const kept = list.filter((change, i) => i >= list.length - newest || lastOf.get(change[1]) === change);
+  list.splice(0, list.length, ...kept);
 }
 
 /** What to store with the head, so that the list outlasts hibernation. */

@@ -31,8 +31,8 @@ export const DEFAULT_LIMITS = {
   isDiskShort: false,
   /** Most rows of one key. The primary logs it with each fill (primary/variant-limit.ts). */
   variantsMax: 64,
-  /** Most marks of recent changes that a replica remembers for edges (copies). */
-  changesMax: 256,
+  /** How many changed keys and scopes a replica remembers for edges (copies). One purge may name 4,000. */
+  changesMax: 8_192,
   /** Most stamps of purges. A purge beyond it must be tried again later. */
   invalidationsMax: 50_000,
   /** Most commands that are not applied yet; also most reads in each wait queue. */
@@ -59,6 +59,9 @@ export const DEFAULT_LIMITS = {
    * Replicated. How long a stored response stays fresh after its fill, by its meta; null = as long as it is stored.
    */
   freshMsOf: (_meta: string): number | null => null,
+  /** Replicated. Compare the meta of a fill with that of the same variant, and of another (core/cache/memory/copy-changes). */
+  isRenewal: (_next: string, _previous: string): boolean => false,
+  displaces: (_next: string, _other: string): boolean => true,
   /** How long a read waits at the primary for a confirm round, for example while it recovers. */
   readWaitMs: 2_000,
   /** How long a session read waits at a backup. The commit index must have time to arrive (`followMs`). */

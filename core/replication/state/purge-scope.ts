@@ -106,3 +106,10 @@ export function newestStamp({ scope, hard, soft }: Invalidation): PurgeStamp {
   if (newest === null) throw new Error(`The invalidation "${scope}" has no stamp`);
   return newest;
 }
+
+/** The request ids of the coordinator's purges begin with this. */
+export const PLANNED_PURGE_PREFIX = 'purge/';
+
+/** False for the invalidation that an edge sends straight to a shard, as after a POST. */
+export const isPlannedPurge = ({ reqId }: { readonly reqId: string }): boolean =>
+  reqId.startsWith(PLANNED_PURGE_PREFIX);

@@ -172,7 +172,7 @@ export interface ReplicaState {
   readonly log: LogState;
   readonly overlay: Overlay;
   /** Every applied change after the one at `afterT`, oldest first (copies). */
-  recentChanges: { afterT: number; readonly list: Change[] };
+  recentChanges: { afterT: number; readonly list: Change[]; added?: number };
   /** null: this is a backup, or the view has not started. */
   primary: PrimaryState | null;
   /** null: the view has started, as far as this replica knows. */

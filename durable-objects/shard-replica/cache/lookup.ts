@@ -9,9 +9,9 @@ import { free } from '../../../core/cache/coalescing/segments.ts';
 import type { VerdictTable } from '../../../core/cache/coalescing/verdict-table.ts';
 import type { CacheDecision } from '../../../core/cache/decision.ts';
 import { isLegacy, upgradeLegacy } from '../../../core/cache/legacy-responses.ts';
-import { haveSameSource } from '../../../core/cache/route-scope.ts';
 import { respondFromStored } from '../../../core/cache/serving/respond.ts';
 import { decideReuse } from '../../../core/cache/serving/reuse.ts';
+import { varyOnSameFields } from '../../../core/cache/serving/select-stored.ts';
 import {
   adjustForClockSkew,
   decodeStored,
@@ -23,7 +23,6 @@ import {
 import { storedWithTag } from '../../../core/cache/storing/offer-variants.ts';
 import { siblingOf } from '../../../core/cache/storing/supersede.ts';
 import { rangeBytes } from '../../../core/http/caching/ranges.ts';
-import { haveSameNames } from '../../../core/http/caching/vary.ts';
 import { marksOfCopy } from '../../../core/replication/state/change-marks.ts';
 import type { ClientReply, ClientRequest, LiveRow } from '../../../core/replication/state/client-requests.ts';
 import type { Body } from '../../../core/replication/state/commands.ts';
@@ -295,12 +294,6 @@ const CHOSEN: CacheDecision = {
   reason: 'vary-miss',
   ttlSeconds: 0,
 };
-
-/** If all variants of a route and pool depend on the same fields, two of them never match the same request. */
-function varyOnSameFields(one: StoredResponse, other: StoredResponse): boolean {
-  if (!haveSameSource(one, other)) return true;
-  return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
-}
 
 /** Decoded once for each value, for as long as the store remembers the value. */
 const decoded = new WeakMap<LiveRow['value'], StoredResponse>();

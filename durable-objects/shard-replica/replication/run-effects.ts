@@ -3,6 +3,7 @@
 // replies leave in order, held back by the runtime's output gate until the transaction is durable. The protocol's
 // decisions are not made here: the reply to a call, or its failure, is the next event.
 
+import { displaces, isRenewal } from '../../../core/cache/memory/copy-changes.ts';
 import { freshMsOf } from '../../../core/cache/stored-response.ts';
 import { createReplica, type ReplicaState, step } from '../../../core/replication/replica.ts';
 import type {
@@ -109,7 +110,7 @@ export class RunningReplica {
   constructor(store: WritableStore, deps: ReplicaDeps, limits: Partial<ReplicaLimits> = {}) {
     this.#store = store;
     this.#deps = deps;
-    this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, ...limits });
+    this.state = createReplica(store, { windowMax: WINDOW_MAX, freshMsOf, isRenewal, displaces, ...limits });
     this.#dispatch({ type: 'boot', nonce: deps.nonce, isWatched: deps.isWatched === true });
   }
 

@@ -90,6 +90,13 @@ export const GRACE_MUTANTS: readonly Omit<EdgeMutant, 'firstSeed'>[] = [
   },
 ];
 
+export const VARIANT_MUTANT: Mutant = {
+  name: 'no further variant is a change',
+  file: 'core/replication/apply/fill-changes.ts',
+  find: 'rows.some((row) => displaces(fill, row))',
+  replace: 'false',
+};
+
 /** Throws if an edit does not fit its file, or the file is not part of the Worker. */
 export async function bundleWorld(folder: string, edits: readonly Edit[]): Promise<Bundle> {
   const unused = new Set(edits);

@@ -29,7 +29,7 @@ export function fetchFromOrigin(input: RequestInfo | URL, init?: RequestInit): P
     if (fault === 'hanging') return new Promise<never>(() => {});
     const takesMs = Number(url.searchParams.get('takesMs')) * (fault === 'slow' ? SLOWDOWN : 1);
     if (takesMs > 0) await pause(takesMs);
-    if (!isVersioned(url.href)) return mockOriginResponse(url);
+    if (!isVersioned(url.href)) return mockOriginResponse(input, init);
     return versionedResponse(url, new Request(input, init).headers.get('range'));
   });
   return init?.signal ? untilAborted(response, init.signal) : response;

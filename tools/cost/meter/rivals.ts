@@ -1,5 +1,5 @@
 // What a site could use instead of Roundel in the simulated world: a plain proxy, a Worker on the Cache API, and a model
-// of a tiered cache. None of them checks for purges.
+// of a tiered cache. None of them checks for purges or honors a reload, and a variant costs them no second lookup.
 import { HOME } from './geography.ts';
 import { travel } from './network.ts';
 import { currentCenter, inCenter } from './platform.ts';
@@ -24,8 +24,11 @@ export function createRival({ type, staleSeconds }: Rival): (request: Request) =
     worker: cached(fromOrigin, staleSeconds, false),
     tiered: cached((url) => travel(HOME, () => inCenter(UPPER_TIER, () => upper(url))), staleSeconds, true),
   }[type];
-  return async ({ url }) => {
-    const { body, isHit } = await load(url);
+  return async ({ url, method, headers }) => {
+    // The lab purges only what no rival has cached.
+    if (url.includes('/_roundel/')) return new Response();
+    const variant = new URL(url).searchParams.getAll('vary').map((name) => `&variant=${headers.get(name)}`);
+    const { body, isHit } = await (method === 'GET' ? load(url + variant.join('')) : fromOrigin(url));
     return new Response(body, { headers: { 'cache-status': `${type}; ${isHit ? 'hit' : 'fwd=miss'}` } });
   };
 }

@@ -8,7 +8,7 @@ export const isVersioned = (url: string): boolean => /[?&]changesAt=/.test(url);
 /**
  * The query decides: `changesAt` lists when the page changes, in ms since the start, and the version is the number of
  * changes so far. The body has `bytes` bytes and `growsBy` more with each change, and takes `bodyMs` to arrive.
- * `laterControl` is the Cache-Control after the first change.
+ * `laterControl` and `laterVary` are the Cache-Control and Vary after the first change.
  */
 export function versionedResponse({ searchParams }: URL, range: string | null): Response {
   const changesAt = searchParams.get('changesAt')?.match(/\d+/g) ?? [];
@@ -16,11 +16,13 @@ export function versionedResponse({ searchParams }: URL, range: string | null): 
   const bytes = Number(searchParams.get('bytes')) + version * Number(searchParams.get('growsBy'));
   const [isRange, first = 0, last = bytes - 1] = /^bytes=(\d+)-(\d+)$/.exec(range ?? '') ?? [];
   let left = Number(last) - Number(first) + 1;
+  const vary = searchParams.get('laterVary');
   const headers = {
     'Cache-Control':
       (version > 0 && searchParams.get('laterControl')) || `max-age=${searchParams.get('maxAge')}`,
     'Content-Length': `${left}`,
     ETag: `"${version}"`,
+    ...(version > 0 && vary && { Vary: vary }),
     ...(isRange && { 'Content-Range': `bytes ${first}-${last}/${bytes}` }),
   };
   const body = new ReadableStream({

@@ -13,6 +13,10 @@ export interface WorldTarget {
   readonly body?: string;
   /** The result has the response's body as `text`. */
   readonly keepsText?: boolean;
+  /** The result has the values of these response headers as `headers`. */
+  readonly keepsHeaders?: readonly string[];
+  /** The request is part of the traffic and the bill, but not of the latency. */
+  readonly isUntimed?: boolean;
   /** URLs that the browser loads in parallel after the response. The visit ends with the last of them. */
   readonly assets?: readonly string[];
 }
@@ -100,6 +104,7 @@ export interface WorldResult {
     readonly status: number;
     readonly versions: readonly number[];
     readonly text?: string;
+    readonly headers?: readonly (string | null)[];
   } | null)[];
   /** These are without the warm-up. */
   readonly objects: readonly ObjectCalls[];

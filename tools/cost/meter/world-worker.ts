@@ -105,6 +105,7 @@ async function play(run: WorldRun, env: Env, context: ExecutionContext): Promise
       contents[number] = {
         status: response.status,
         versions,
+        ...(page.keepsHeaders && { headers: page.keepsHeaders.map((name) => response.headers.get(name)) }),
         ...(page.keepsText && { text: new TextDecoder().decode(body) }),
       };
       if (page.assets) {

@@ -1,7 +1,7 @@
 // Checks invariant I8 for cached copies that an edge uses beyond their own staleness bound, because a later reply
 // reported that nothing has changed. How the edge knows does not matter here. The copy must match the state after some
 // op that is no older than the log position where it was read, and that a bounded read could still have returned.
-// Or else all that happened until then is left to HTTP: its response went stale and was refreshed, or it expired. Even
+// Or else all that happened until then is left to HTTP: its response was renewed, refreshed when stale, or expired. Even
 // then, a purge ends the copy, and so does the eviction or replacement of a fresh successor. An edge's own copy
 // must also end with its stale window.
 
@@ -10,7 +10,7 @@ import { isKvEntryKey } from '../../../core/sharding/entry-key.ts';
 import { countWhile } from '../../linearize/count-while.ts';
 import type { ObservedHistory, ObservedRead } from '../clients/history.ts';
 import { STALE_WINDOW_MS } from '../clients/isolate-cache.ts';
-import { freshMsOf } from '../clients/origin.ts';
+import { freshMsOf, isRenewal } from '../clients/origin.ts';
 import { must } from '../engine/violation.ts';
 import type { Model, ModelRow } from './model.ts';
 import { limitsByOp, staleForMsOf } from './read-guarantees.ts';
@@ -79,7 +79,10 @@ export class RevalidatedCopies {
       row.newest = current;
       if (current.meta === meta && current.etag === etag) return true;
       const staleAt = (this.loggedAt[writtenAt.op] ?? 0) + (freshMsOf(meta) ?? Infinity);
-      return !isKvEntryKey(read.key) && (hasExpired || t >= staleAt);
+      const isRenewed =
+        isRenewal(current.meta, meta) &&
+        t + (freshMsOf(current.meta) ?? 0) >= Math.min(staleAt, expireAt ?? Infinity);
+      return !isKvEntryKey(read.key) && (hasExpired || t >= staleAt || isRenewed);
     };
     if (!model.hasCeded(read.key) && copy.every(lasts)) this.unpurged.set(read, copy);
     else this.unpurged.delete(read);

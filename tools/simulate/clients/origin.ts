@@ -123,3 +123,9 @@ export function freshMsOf(text: string): number | null {
   const field = text.split(' ')[2];
   return field === undefined ? null : Number(field);
 }
+
+/** Two responses of one version differ in every third fetch, like a page that is edited without a purge. */
+export function isRenewal(next: string, previous: string): boolean {
+  const contentOf = (text: string) => `${versionOf(text)} ${Number(text.split(' ')[1]) % 3 === 0}`;
+  return freshMsOf(next) !== null && contentOf(next) === contentOf(previous);
+}

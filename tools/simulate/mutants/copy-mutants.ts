@@ -12,9 +12,39 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a fill over a live response is no change',
-    file: `${R}apply/apply-fill.ts`,
-    find: 'if (rows.some((row) => copyEndsAt(row, limits) > t)) return true;',
+    file: `${R}apply/fill-changes.ts`,
+    find: '!isFresh(own) && ',
     replace: '',
+  },
+  {
+    name: 'other content counts as a renewal',
+    file: `${R}apply/fill-changes.ts`,
+    find: 'limits.isRenewal(value.meta, row.value.meta) &&',
+    replace: '',
+  },
+  {
+    name: 'a renewal may shorten the TTL',
+    file: `${R}apply/fill-changes.ts`,
+    find: '>= copyEndsAt(row, limits)',
+    replace: '>= 0',
+  },
+  {
+    name: 'a further variant evicts another without a change',
+    file: `${R}apply/apply-fill.ts`,
+    find: 'recordChange(step, point, marksOfKey(oldest.key));',
+    replace: '',
+  },
+  {
+    name: 'a write to a cached URL is no change',
+    file: `${R}apply/apply-removal.ts`,
+    find: 'rows.length > 0 || ',
+    replace: '',
+  },
+  {
+    name: 'the expiry of a response is no change',
+    file: `${R}apply/apply-removal.ts`,
+    find: 'isKvEntryKey(row.key) && isAgeKnown(step, row)',
+    replace: '!isKvEntryKey(row.key) || isAgeKnown(step, row)',
   },
   {
     name: 'an eviction is no change',
@@ -67,8 +97,8 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   {
     name: 'a replica hides that its list was truncated',
     file: `${R}state/copies.ts`,
-    find: 'recent.afterT = (recent.list.shift() as Change)[0];',
-    replace: 'recent.list.shift();',
+    find: 'forgotten.at(-1)?.[0] ?? ',
+    replace: '',
   },
   {
     name: 'a replica hides that it has forgotten changes',

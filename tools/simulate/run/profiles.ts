@@ -4,7 +4,7 @@ import type { ReplicaLimits } from '../../../core/replication/state/limits.ts';
 import { coreOperations } from '../clients/core-operations.ts';
 import { invalidationOperations } from '../clients/invalidation-operations.ts';
 import { CAPACITY_BYTES, lockOperations } from '../clients/lock-operations.ts';
-import { freshMsOf, type Origin } from '../clients/origin.ts';
+import { freshMsOf, isRenewal, type Origin } from '../clients/origin.ts';
 import type { Operate } from '../clients/workload.ts';
 import type { Chance } from '../engine/chance.ts';
 import type { Faults } from '../engine/faults.ts';
@@ -37,6 +37,8 @@ export function drawLimits(profile: ProfileName, chance: Chance, faults: Faults)
   const pieces = faults.primaryHunt === 1 ? 0.7 : 0.3;
   return {
     freshMsOf,
+    isRenewal,
+    displaces: () => false,
     ...(chance.hits(0.5) ? { httpBytesMax: 350, overlayRowsMax: 2, leaseMs: chance.pick([60, 600]) } : {}),
     ...(chance.hits(pieces) ? { entryBytesMax: 300 } : {}),
     ...(chance.hits(0.3) ? { idleMs: 1_500 } : {}),

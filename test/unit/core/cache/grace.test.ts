@@ -1,6 +1,8 @@
 // When a proof that has lapsed still counts.
+
 import { describe, expect, it } from 'vitest';
 import { Grace } from '../../../../core/cache/memory/grace.ts';
+import { endBrowserTtl } from '../../../../core/cache/serving/browser-ttl.ts';
 
 const GRACE_MS = 60_000;
 
@@ -26,4 +28,21 @@ describe('a lapsed proof', () => {
       false,
     ]);
   });
+});
+
+it.each<[Record<string, string>, Record<string, string>]>([
+  [{}, { 'cache-control': 'max-age=0' }],
+  [
+    { 'cache-control': 'private, Max-Age=9, s-maxage=9, stale-while-revalidate=9' },
+    { 'cache-control': 'private, max-age=0' },
+  ],
+  [
+    { 'cdn-cache-control': 'max-age=9', age: '1' },
+    { 'cache-control': 'max-age=0', 'cdn-cache-control': 'max-age=0', age: '1' },
+  ],
+  [{ 'cache-control': 'max-age=9, Immutable' }, { 'cache-control': 'max-age=9, Immutable' }],
+])('a hit in grace turns %j into %j', (before, after) => {
+  const headers = new Headers(before);
+  endBrowserTtl(headers);
+  expect(Object.fromEntries(headers)).toEqual(after);
 });

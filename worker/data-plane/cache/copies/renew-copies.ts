@@ -51,9 +51,9 @@ export async function renewCopies(ctx: RequestContext, groupId: string, key: str
       claimant: async () => (await adoptRenewal(ctx, groupId)).claim?.id,
     };
     if (step === 'claim' && (await winsElection(isolateId, ballot, { now, sleep }))) {
-      // The others may have missed any of the shard's recent changes.
-      const renewal = await callShard(ctx, groupId, key, 0);
-      return renewal && write({ renewal });
+      const fromT = edge.copyFreshness.sharedChangesFrom(groupId);
+      const renewal = await callShard(ctx, groupId, key, fromT);
+      return renewal && write({ renewal: { ...renewal, isPartial: fromT > 0 } });
     }
     await sleep(POLL_MS);
   }
@@ -71,7 +71,7 @@ export async function adoptRenewal(
   const nowMs = edge.now();
   const until = adoptedUntil(renewal, nowMs);
   if (until <= nowMs) return shared;
-  edge.copyFreshness.recordRead(groupId, terms, position, until);
+  edge.copyFreshness.recordRead(groupId, terms, position, until, renewal.isPartial);
   edge.refreshAhead.recordReply(groupId, { roundTripMs, until, boundMs: terms.boundMs }, nowMs);
   edge.refreshAhead.recordNeighbor(nowMs);
   return shared;

@@ -3,6 +3,7 @@
 
 import { fallbackFieldsToClient, fallbackOf } from '../../../../core/cache/fallback.ts';
 import { withOwnCookies } from '../../../../core/cache/own-cookies.ts';
+import { endBrowserTtl } from '../../../../core/cache/serving/browser-ttl.ts';
 import {
   isPlainFullRequest,
   notModifiedFields,
@@ -35,6 +36,7 @@ import { stageState } from '../../request/stage-state.ts';
 import { prepareRouteHeaders } from '../../rules/route-headers.ts';
 import type { CacheForward, CacheHit, Miss } from '../cache-result.ts';
 import { recipientOf } from '../coalescing/resume-body.ts';
+import { graceHits } from '../copies/copy-rule.ts';
 import type { Stored } from '../fill/store.ts';
 import type { FromStale } from '../forward/from-stale.ts';
 import type { Invalidation } from '../shard/purge-keys.ts';
@@ -42,12 +44,22 @@ import { hitHeaders } from './hit-headers.ts';
 import { multipartBody, needsBuffer } from './multipart-body.ts';
 import { isShort, storedBody } from './stored-body.ts';
 
+const servedInGrace = stageState<true>();
+
+export const limitTtlInGrace: ResponseFilter = ({ state }, { headers }) => {
+  if (servedInGrace.get(state)) endBrowserTtl(headers);
+};
+
 export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: number): Response {
   const { stored, body, bodyBytes, ttlSeconds, collapsed = false } = hit;
   const { method, ownFields, session, route, state } = ctx;
   state.stored = stored;
   state.isFallback = fallbackOf(stored) !== null;
   const status: CacheStatus = { type: 'hit', ttlSeconds, collapsed };
+  if (hit.check?.isInGrace || graceHits.get(state)) {
+    servedInGrace.set(state, true);
+    return fromStored(ctx, hit, { ...status, detail: 'grace' }, null);
+  }
   // Such headers are for this client alone, so they cannot be shared.
   if (session !== null || !isPlainFullRequest(stored, { method, fields: ownFields })) {
     return fromStored(ctx, hit, status, null);

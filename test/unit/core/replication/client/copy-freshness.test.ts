@@ -1,8 +1,10 @@
 // Which cached copies survive which changes: an edge's renewals, fed by the replies of a real replica.
+
 import { describe, expect, it } from 'vitest';
 import { CopyFreshness, type CopySource } from '../../../../../core/replication/client/copy-freshness.ts';
 import { marksOfCopy, marksOfPurge } from '../../../../../core/replication/state/change-marks.ts';
 import type { PurgeSelector } from '../../../../../core/replication/state/commands.ts';
+import { DEFAULT_LIMITS } from '../../../../../core/replication/state/limits.ts';
 import { httpEntryKey } from '../../../../../core/sharding/entry-key.ts';
 import { fill, Solo } from '../../../../support/solo.ts';
 
@@ -12,10 +14,10 @@ const FRESH_MS = 100_000;
 const freshMsOf = () => FRESH_MS;
 const url = (key: string): PurgeSelector => ({ type: 'url', key });
 
-function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
-  const solo = new Solo({ limits: { freshMsOf, changesMax: 4 } });
+function setUp({ tags = ['red'], marksMax = DEFAULT_LIMITS.changesMax, changesMax = 4 } = {}) {
+  const solo = new Solo({ limits: { freshMsOf, changesMax } });
   const renewals = new CopyFreshness(marksMax);
-  let until = 0;
+  let [until, purges] = [0, 0];
   const read = (key: string, seenT: number | undefined) => {
     const reply = solo.request({ type: 'read', key, lease: 'none', level: 'any', seenT });
     if (reply?.type !== 'rows') throw new Error(`No rows, but ${reply?.type}`);
@@ -45,9 +47,11 @@ function setUp({ tags = ['red'], marksMax = 1_024 } = {}) {
     solo,
     renewals,
     copy,
+    read,
     receive,
     store,
-    purge: (selector: PurgeSelector, soft = false) => solo.command({ type: 'purge', selector, soft }),
+    purge: (selector: PurgeSelector, soft = false) =>
+      solo.command({ type: 'purge', selector, soft }, `purge/${purges++}`),
     /** Whether the last reply has renewed it. */
     lasts: (one = copy) => renewals.usableUntil(one) === until,
   };
@@ -144,6 +148,57 @@ describe('a copy', () => {
     expect(renewals.usableUntil(copy)).toBe(1_000);
     renewals.recordRead('g', { appliedT: 95, changedT: 95, boundMs: 5 }, position, 2_000);
     expect(renewals.usableUntil(copy)).toBeLessThan(2_000);
+  });
+});
+
+describe('the list of changes', () => {
+  it('holds as many as its limit, stays bounded across restarts, and then admits its gap', () => {
+    const { solo, purge, read, receive, lasts } = setUp({ changesMax: 64 });
+    for (let n = 0; n < 200; n++) purge(url(`${OTHER}/${Math.min(n, 63)}`));
+    expect([receive().changes?.afterT, lasts()]).toEqual([0, true]);
+    for (let n = 0; n < 80; n++) {
+      solo.boot();
+      purge(url(`${OTHER}/more/${n}`));
+    }
+    expect(read(OTHER, 0).changes?.list.length).toBeLessThanOrEqual(68);
+    receive();
+    expect(lasts()).toBe(false);
+  });
+
+  it('is not sent again because a URL changes again', () => {
+    const { purge, receive } = setUp({ changesMax: 64 });
+    purge(url(`${OTHER}/first`));
+    receive();
+    for (let n = 0; n < 9; n++) {
+      purge(url(OTHER));
+      expect(receive().changes?.list).toHaveLength(1);
+    }
+  });
+
+  it('is shared in part, and a new isolate gets the rest with its next lookup', () => {
+    const { purge, read, receive, renewals, copy } = setUp({ changesMax: 512 });
+    for (let n = 0; n < 300; n++) purge(url(`${OTHER}/${n}`));
+    receive();
+    const shared = read(OTHER, renewals.sharedChangesFrom('g'));
+    expect(shared.changes?.list).toHaveLength(256);
+    const late = new CopyFreshness();
+    for (const one of [renewals, late, late]) one.recordRead('g', shared, shared.bookmark, 9_000, true);
+    expect([renewals, late].map((one) => one.isUnchanged(copy))).toEqual([true, false]);
+    late.recordRead('g', read(OTHER, late.lastSeenChangeAt('g')), shared.bookmark, 9_000);
+    for (const one of [renewals, late])
+      expect([one.isUnchanged(copy), one.lastSeenChangeAt('g')]).toEqual([true, shared.changedT]);
+  });
+
+  it.each([
+    [32, true],
+    [33, false],
+  ])('fits whole into an isolate that knows %i groups: %s', (groups, fits) => {
+    const renewals = new CopyFreshness();
+    const list = Array.from({ length: DEFAULT_LIMITS.changesMax }, (_, mark) => [2, mark] as const);
+    const terms = { appliedT: 2, changedT: 2, boundMs: 5 };
+    for (let n = 1; n < groups; n++) renewals.recordRead(`${n}`, terms, { view: 0, op: 1 }, 1);
+    renewals.recordRead('g', { ...terms, changes: { afterT: 0, list } }, { view: 0, op: 1 }, 1);
+    expect(renewals.isUnchanged({ groupId: 'g', appliedT: 1, marks: [-1] })).toBe(fits);
   });
 });
 

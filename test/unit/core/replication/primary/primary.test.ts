@@ -39,7 +39,9 @@ function warmedUp(limits = {}): Solo {
 }
 
 function timersSet(primary: Solo): string[] {
-  return primary.effects.flatMap((effect) => (effect.type === 'setTimer' ? [effect.name] : []));
+  return primary.effects.flatMap((effect) =>
+    effect.type === 'setTimer' && effect.afterMs !== null ? [effect.name] : [],
+  );
 }
 
 function preparedOps(primary: Solo, to: number): number[][] {
@@ -435,6 +437,19 @@ describe('backups', () => {
 });
 
 describe('after the last commit', () => {
+  it('the resend timer ends with the last reply, and starts again with the next op', () => {
+    const primary = warmedUp();
+    const isArmed = () => primary.state.timers.has('resend');
+    submit(primary, 'a');
+    primary.receive(1, ok(2, 1));
+    expect(isArmed()).toBe(true);
+    primary.receive(2, ok(2, 1));
+    expect(primary.effects).toContainEqual({ type: 'setTimer', name: 'resend', afterMs: null });
+    submit(primary, 'b');
+    primary.run({ type: 'timer', name: 'batch' });
+    expect(isArmed()).toBe(true);
+  });
+
   it('the backups are notified of the last commit once, without a row, and then all is quiet', () => {
     const primary = warmedUp();
     submit(primary, 'a');

@@ -57,10 +57,28 @@ describe('copies may be wrong', () => {
     expect(changes(solo, () => solo.command(command))).toBe(true);
   });
 
-  it('a purge of a URL counts even if the shard has dropped its response, which a data center may still have', () => {
+  it('a URL without a row changes by the purge of an operator, but not by a write', () => {
     const solo = group();
     const purge: Command = { type: 'purge', selector: { type: 'url', key: URL_KEY } };
-    expect(changes(solo, () => solo.command(purge))).toBe(true);
+    expect(changes(solo, () => solo.command(purge, 'purge/1/0'))).toBe(true);
+    expect(changes(solo, () => solo.command(purge))).toBe(false);
+  });
+
+  it.each([
+    ['a response', URL_KEY, true],
+    ['a key-value entry', KV_KEY, false],
+  ])('the expiry of %s is a change if a copy can outlive it', (_, key, isChange) => {
+    const solo = group();
+    solo.command(fill(URL_KEY, 'a 10', solo.takeToken(URL_KEY), { ttlMs: 100 }));
+    solo.command({ ...put(KV_KEY, 'a'), ttlMs: 100 } as Command);
+    const expiries = solo
+      .read(key)
+      .rows.map(
+        ({ variant, viewstamp }): Command => ({ type: 'expire', address: { key, variant }, viewstamp }),
+      );
+    solo.now += 200;
+    expect(expiries.map((expiry) => changes(solo, () => solo.command(expiry)))).toEqual([isChange]);
+    expect(solo.state.head.entries).toBe(1);
   });
 
   it('copies stay right after a command whose condition failed, and after a first fill', () => {
