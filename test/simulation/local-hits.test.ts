@@ -8,11 +8,11 @@ import type { ConfigDocument } from '../../core/config/schema/schema.ts';
 import type { Bundle } from '../../local/bundle/build-bundle.ts';
 import { repository } from '../../local/support/repository.ts';
 import { WORLDWIDE_RECIPE } from '../../tools/bench/world/new-project.ts';
+import { purgeOf } from '../../tools/cost/measure/purge-target.ts';
 import { startMeter, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import { CACHE_MS } from '../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun, WorldTarget } from '../../tools/cost/meter/world-protocol.ts';
 import { bundleWorld, VARIANT_MUTANT } from './purges/edge-mutants.ts';
-import { purgeOf } from './purges/purge-run.ts';
 
 /** Isolates: one beside the shard, and two in Sydney. */
 const [HOME, FAR, NEIGHBOR] = [0, 1, 2];

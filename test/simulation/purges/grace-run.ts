@@ -1,14 +1,16 @@
 // Generates a run of a quiet site with `graceSeconds`, and checks its weaker guarantee: after the staleness bound, each
 // isolate may serve a purged page for one more second, at some time within the grace.
+
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { seededRandom } from '../../../core/random.ts';
+import { purgeOf } from '../../../tools/cost/measure/purge-target.ts';
 import type {
   WorldRequest,
   WorldResult,
   WorldRun,
   WorldTarget,
 } from '../../../tools/cost/meter/world-protocol.ts';
-import { BOUND_MS, purgeOf } from './purge-run.ts';
+import { BOUND_MS } from './purge-run.ts';
 
 const GRACE_MS = 12_000;
 const WINDOW_MS = 1_000;

@@ -2,7 +2,7 @@
 // request gets a version that a confirmed purge has removed.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { seededRandom } from '../../../core/random.ts';
-import { TOKEN } from '../../../tools/cost/measure/testbed.ts';
+import { purgeOf } from '../../../tools/cost/measure/purge-target.ts';
 import { GRAIN_MS, type SimulatedRegion } from '../../../tools/cost/meter/geography.ts';
 import type {
   WorldRequest,
@@ -153,15 +153,6 @@ export function purgeRunOf(seed: number): PurgeRun {
   };
   const visits = planned.map(({ visit }) => visit);
   return { run: { seed, centers, targets, visits, fromMs: 0, untilMs: UNTIL_MS, faults }, roles: planned };
-}
-
-export function purgeOf(selection: object): WorldTarget {
-  return {
-    method: 'POST',
-    url: 'https://shop.test/_roundel/v1/purge',
-    headers: { Authorization: `Bearer ${TOKEN}`, 'Content-Type': 'application/json' },
-    body: JSON.stringify(selection),
-  };
 }
 
 /** Returns a sentence for each response that is older than its route allows, or mixes versions. */

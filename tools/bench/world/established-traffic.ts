@@ -1,8 +1,11 @@
 // Generates the requests of a site with warm caches. Hours of traffic would take too long to play, so its history is
-// reduced to the requests whose copies would still be there, and these are played within a minute.
+// reduced to its writes, its last reloads, and the requests whose copies are of use later. These are played in their
+// order within a minute.
+
 import { seededRandom } from '../../../core/random.ts';
 import { GRAIN_MS, isolatesFor, zipfShares } from '../../cost/meter/geography.ts';
-import type { WorldRequest, WorldRun } from '../../cost/meter/world-protocol.ts';
+import type { WorldRequest, WorldRun, WorldTarget } from '../../cost/meter/world-protocol.ts';
+import { LANGUAGES, pageTarget, postOf, purgesOf, RELOAD_SHARE } from './ordinary-traffic.ts';
 import { chooser, type Established, type Page, type Site, urlOf } from './traffic.ts';
 
 /** Assumed, since Cloudflare publishes neither: when an idle isolate ends, and how long one lasts on average. */
@@ -18,58 +21,31 @@ interface Visit {
   readonly atMs: number;
   readonly isolate: number;
   readonly center: number;
-  readonly page: number;
+  readonly target: WorldTarget;
 }
 
 export function establishedRunOf(site: Site, established: Established, seed: number): WorldRun {
-  const { pages, warmUpSeconds, seconds } = site;
-  const { staleSeconds, hasAssets, rival, isPlaced } = established;
-  const fromMs = REPLAY_MS + 1_000 * warmUpSeconds;
-  const untilMs = fromMs + 1_000 * seconds;
-  const files = [
-    ...pages,
-    ...new Array<Page>(hasAssets ? COMMON_ASSETS + OWN_ASSETS * pages.length : 0).fill(ASSET),
-  ];
-  const urls = files.map(urlOf);
-  const assetsOf = (page: number): number[] =>
-    Array.from(
-      { length: hasAssets ? COMMON_ASSETS + OWN_ASSETS : 0 },
-      (_, i) => pages.length + i + (i < COMMON_ASSETS ? 0 : OWN_ASSETS * page),
-    );
+  const { historySeconds, staleSeconds, purgedTags, rival, isPlaced } = established;
+  const fromMs = REPLAY_MS + 1_000 * site.warmUpSeconds;
+  const untilMs = fromMs + 1_000 * site.seconds;
   const { visits, centers } = visitsOf(site, established, untilMs, seed);
+  for (const purge of purgesOf(REPLAY_MS - 1_000 * historySeconds, fromMs, untilMs, purgedTags))
+    visits.push({ ...purge, isolate: 0, center: 0 });
+  visits.sort((a, b) => a.atMs - b.atMs);
   const played = visits.filter(({ atMs }) => atMs >= REPLAY_MS);
-  const survivors = new Map(played.map(({ isolate }) => [isolate, 0]));
-  const copies = new Set<string>();
-  const replayed: WorldRequest[] = [];
-  const { next } = seededRandom(seed);
-  for (const { atMs, isolate, center, page } of visits.slice(0, visits.length - played.length).reverse()) {
-    for (const file of [page, ...assetsOf(page)]) {
-      const kept = survivors.get(isolate);
-      const holder = kept === undefined ? center : isolate;
-      const lasts = atMs + 1_000 * ((files[file] as Page).maxAge + staleSeconds) >= untilMs;
-      if ((!lasts || copies.has(`${holder} ${file}`)) && (kept ?? Infinity) >= WARMING_REQUESTS) continue;
-      copies.add(`${holder} ${file}`).add(`${center} ${file}`);
-      if (kept !== undefined) survivors.set(isolate, kept + 1);
-      replayed.push([1_000 * Math.floor((next() * REPLAY_MS) / 1_000), holder, file, 0]);
-    }
-  }
-  const views = pages.map((page, i) => ({
-    url: urlOf(page, i),
-    assets: assetsOf(i).map((file) => urls[file] as string),
-  }));
+  const history = visits.slice(0, visits.length - played.length);
+  const replayed = reduceHistory(history, played, untilMs - 1_000 * staleSeconds).map(
+    (visit, i, { length }) => ({
+      ...visit,
+      atMs: 1_000 * Math.floor((i * REPLAY_MS) / length / 1_000),
+    }),
+  );
+  const all = [...replayed, ...played];
   return {
     seed,
     centers,
-    targets: [...urls.map((url) => ({ url })), ...(hasAssets ? views : [])].map((one) => ({
-      method: 'GET',
-      ...one,
-    })),
-    visits: [
-      ...replayed.sort(([a], [b]) => a - b),
-      ...played.map(
-        ({ atMs, isolate, page }): WorldRequest => [atMs, isolate, page + (hasAssets ? urls.length : 0), 0],
-      ),
-    ],
+    targets: all.map(({ target }) => target),
+    visits: all.map(({ atMs, isolate }, i): WorldRequest => [atMs, isolate, i, 0]),
     fromMs,
     untilMs,
     rival,
@@ -77,9 +53,45 @@ export function establishedRunOf(site: Site, established: Established, seed: num
   };
 }
 
+/** Keeps the last request that left each copy which `played` can use, if that is fresh until `freshUntilMs`. */
+function reduceHistory(history: readonly Visit[], played: readonly Visit[], freshUntilMs: number): Visit[] {
+  const survivors = new Map(played.map(({ isolate }) => [isolate, 0]));
+  const wanted = new Set(played.flatMap(filesOf).flatMap((visit) => tracesOf(visit, true)));
+  const replayed: Visit[] = [];
+  for (const visit of history.flatMap(filesOf).reverse()) {
+    const { atMs, isolate, center, target } = visit;
+    const kept = survivors.get(isolate);
+    const lasts = atMs + 1_000 * Number(/maxAge=(\d+)/.exec(target.url)?.[1]) >= freshUntilMs;
+    const traces = lasts ? tracesOf(visit, target.isUntimed).filter((trace) => wanted.delete(trace)) : [];
+    if (target.method === 'GET' && traces.length === 0 && (kept ?? Infinity) >= WARMING_REQUESTS) continue;
+    if (kept !== undefined) survivors.set(isolate, kept + 1);
+    replayed.push(kept === undefined ? { ...visit, isolate: center } : visit);
+  }
+  return replayed.reverse();
+}
+
+function filesOf({ target: { assets = [], ...page }, ...visit }: Visit): Visit[] {
+  return [page, ...assets.map((url) => ({ method: 'GET', url }) as const)].map((target) => ({
+    ...visit,
+    target,
+  }));
+}
+
+/** Names what a request leaves behind in each tier. */
+function tracesOf({ isolate, center, target }: Visit, isReload = false): string[] {
+  const places = [isolate, center, 'home', ...(isReload ? ['reload'] : [])];
+  return places.map((place) => `${place} ${target.url} ${target.headers?.['accept-language']}`);
+}
+
+function assetsOf({ pages }: Site, page: number): string[] {
+  return Array.from({ length: COMMON_ASSETS + OWN_ASSETS }, (_, i) =>
+    urlOf(ASSET, pages.length + i + (i < COMMON_ASSETS ? 0 : OWN_ASSETS * page)),
+  );
+}
+
 /** The isolate with a data center's number gets no visits. In the replay it stands for those that have ended there. */
 function visitsOf(site: Site, { historySeconds, hasAssets }: Established, untilMs: number, seed: number) {
-  const random = seededRandom(seed);
+  const [random, habits] = [seededRandom(seed), seededRandom(seed + 1)];
   const shares = zipfShares(site.dataCenters);
   const [nextCenter, nextPage] = [chooser(shares, random), chooser(zipfShares(site.pages.length), random)];
   const gapMs = (1_000 * (hasAssets ? 1 + COMMON_ASSETS + OWN_ASSETS : 1)) / site.rps;
@@ -93,7 +105,13 @@ function visitsOf(site: Site, { historySeconds, hasAssets }: Established, untilM
     if (!own || own.served === site.isolateRequests || t > Math.min(own.endsAt, own.lastAt + IDLE_MS))
       own = { isolate: centers.push(center) - 1, endsAt: t + lifeMs, lastAt: t, served: 0 };
     running.set(slot, { ...own, lastAt: t, served: own.served + 1 });
-    visits.push({ atMs: GRAIN_MS * Math.floor(t / GRAIN_MS), isolate: own.isolate, center, page });
+    const language = LANGUAGES[Math.floor(habits.next() * LANGUAGES.length)] as string;
+    const view = pageTarget(site.pages[page] as Page, page, language, habits.next() < RELOAD_SHARE);
+    for (const target of [
+      hasAssets ? { ...view, assets: assetsOf(site, page) } : view,
+      ...postOf(visits.length),
+    ])
+      visits.push({ atMs: GRAIN_MS * Math.floor(t / GRAIN_MS), isolate: own.isolate, center, target });
   }
   return { visits, centers };
 }

@@ -4,11 +4,16 @@ import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { billOfAccount } from '../../cost/bill.ts';
 import { startMeter } from '../../cost/measure/testbed.ts';
 import { CACHE_MS, REGION_NAMES, regionOf, type SimulatedRegion } from '../../cost/meter/geography.ts';
-import type { ObjectCalls, RequestOutcome, WorldResult } from '../../cost/meter/world-protocol.ts';
+import type {
+  ObjectCalls,
+  RequestOutcome,
+  WorldResult,
+  WorldTarget,
+} from '../../cost/meter/world-protocol.ts';
 import { mean, quantile, sum } from '../support/statistics.ts';
 import { cpuTimesOf } from './cpu-time.ts';
 import { establishedRunOf } from './established-traffic.ts';
-import { runOf, type Site } from './traffic.ts';
+import { pageNumberOf, runOf, type Site } from './traffic.ts';
 
 export interface Hits {
   readonly count: number;
@@ -34,11 +39,11 @@ export interface WorldRunResult extends Pick<WorldResult, 'originRequests' | 'pr
   readonly failed: number;
   /** Requests that took a second or more, failed ones included. */
   readonly slow: number;
-  /** Of all requests, so that one more round trip shows even if few take it. */
+  /** Of all timed requests, so that one more round trip shows even if few take it. */
   readonly meanMs: number;
   /** The same with start-up and CPU time. */
   readonly latencyMs: number;
-  /** The share of all requests that waited for at most one call of their data center's cache. */
+  /** The share of those requests that waited for at most one call of their data center's cache. */
   readonly localShare: number;
   /** At all objects, alarms included. */
   readonly objectCalls: number;
@@ -58,7 +63,8 @@ const SLOW_MS = 1_000;
 
 interface ObservedRequest {
   readonly region: SimulatedRegion;
-  readonly target: number;
+  readonly page: number;
+  readonly isTimed: boolean;
   readonly outcome: RequestOutcome;
   readonly waitMs: number;
 }
@@ -72,13 +78,23 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
   const seen = run.visits.flatMap(([atMs, isolate, target], i): ObservedRequest[] => {
     if (atMs < run.fromMs) return [];
     const [outcome, waitMs] = answers[i] as WorldResult['answers'][number];
-    return [{ region: regionOf(run.centers[isolate] as number), target, outcome, waitMs }];
+    const { url, isUntimed } = run.targets[target] as WorldTarget;
+    return [
+      {
+        region: regionOf(run.centers[isolate] as number),
+        page: pageNumberOf(url),
+        isTimed: !isUntimed,
+        outcome,
+        waitMs,
+      },
+    ];
   });
   const { rps, seconds } = site;
   const cpu = cpuTimesOf(run).slice(run.visits.length - seen.length);
   const cpuMs =
     sum(cpu.map(({ billedMs }) => billedMs)) / Math.max(1, sum(cpu.map(({ requests }) => requests)));
-  const meanMs = mean(seen.map(({ waitMs }) => waitMs));
+  const timed = seen.filter(({ isTimed }) => isTimed);
+  const meanMs = mean(timed.map(({ waitMs }) => waitMs));
   return {
     rps,
     isolates: new Set(run.visits.map(([, isolate]) => isolate)).size,
@@ -87,15 +103,15 @@ export async function play(site: Site, config: ConfigDocument, seed: number): Pr
     failed: seen.filter(({ outcome }) => outcome === 'failed').length,
     slow: seen.filter(({ waitMs }) => waitMs >= SLOW_MS).length,
     meanMs,
-    latencyMs: meanMs + mean(cpu.map(({ delayMs }) => delayMs)),
-    localShare: seen.filter(({ waitMs }) => waitMs <= CACHE_MS).length / seen.length,
+    latencyMs: meanMs + mean(cpu.filter((_, i) => seen[i]?.isTimed).map(({ delayMs }) => delayMs)),
+    localShare: timed.filter(({ waitMs }) => waitMs <= CACHE_MS).length / timed.length,
     originRequests,
     probes,
     objectCalls: sum(account.work.map(({ calls }) => calls)),
     rowsWritten: sum(account.work.map(({ rowsWritten }) => rowsWritten)),
     rowsRead: sum(account.work.map(({ rowsRead }) => rowsRead)),
     hits: hitsAmong(seen),
-    popularHits: hitsAmong(seen.filter(({ target }) => target < POPULAR_PAGES)),
+    popularHits: hitsAmong(seen.filter(({ page }) => page < POPULAR_PAGES)),
     hitsByRegion: REGION_NAMES.map((region) => ({
       region,
       ...hitsAmong(seen.filter((one) => one.region === region)),

@@ -36,12 +36,14 @@ interface Comparison {
   readonly maxAge: number;
   readonly historySeconds: number;
   readonly seconds: number;
+  readonly pageCount?: number;
+  readonly purgedTags?: number;
   readonly staleSeconds?: number;
   readonly hasAssets?: boolean;
   readonly hasShortIsolates?: boolean;
   readonly systems?: readonly SystemName[];
   /** For the last of the systems. */
-  readonly goal?: { readonly ms: number; readonly localShare?: number };
+  readonly goal?: { readonly ms?: number; readonly localShare?: number };
 }
 
 const QUIET = { rps: 1, historySeconds: 12 * HOUR, seconds: 900 };
@@ -50,6 +52,23 @@ const STALE = { maxAge: MINUTE, staleSeconds: STALE_SECONDS };
 
 const COMPARISONS: readonly Comparison[] = [
   { name: 'day', summary: 'a TTL of a day', ...TYPICAL, maxAge: DAY, goal: { ms: 12, localShare: 0.9 } },
+  {
+    name: 'day-purge',
+    summary: 'a TTL of a day, after a purge of 400 other tags',
+    ...TYPICAL,
+    maxAge: DAY,
+    purgedTags: 400,
+    goal: { ms: 13 },
+  },
+  {
+    name: 'day-large',
+    summary: 'a TTL of a day',
+    ...TYPICAL,
+    historySeconds: 12 * HOUR,
+    maxAge: DAY,
+    pageCount: 10_000,
+    goal: { localShare: 0.78 },
+  },
   { name: 'day-quiet', summary: 'a TTL of a day', ...QUIET, maxAge: DAY, goal: { ms: 18 } },
   {
     name: 'day-churn',
@@ -102,12 +121,13 @@ function configOf({ maxAge, staleSeconds = 0 }: Comparison, { settings }: System
 function scenarioOf(comparison: Comparison): Scenario {
   const { name, summary, rps, maxAge, historySeconds, seconds, goal, hasShortIsolates } = comparison;
   const { staleSeconds = 0, hasAssets = false, systems = [...WITHOUT_RECIPE, 'recipe'] } = comparison;
+  const { pageCount = 200, purgedTags } = comparison;
   return {
     name,
-    summary: `Roundel and its rivals at ${rps} requests/s, for 200 pages with ${summary} (not with --quick)`,
+    summary: `Roundel and its rivals at ${rps} requests/s, for ${pageCount} pages with ${summary} (not with --quick)`,
     async run({ quick, isolateRequests, compare }) {
       if (quick) return [];
-      const pages = pagesOf(200, { maxAge, bytes: 2_000 });
+      const pages = pagesOf(pageCount, { maxAge, bytes: 2_000 });
       // The copies and proofs from the replay must grow old before the count begins.
       const site = {
         ...SITE,
@@ -121,7 +141,14 @@ function scenarioOf(comparison: Comparison): Scenario {
         systems.map((variant) => {
           const system: System = SYSTEMS[variant];
           const rival = system.rival && { type: system.rival, staleSeconds };
-          const established = { historySeconds, staleSeconds, hasAssets, rival, isPlaced: system.isPlaced };
+          const established = {
+            historySeconds,
+            staleSeconds,
+            hasAssets,
+            purgedTags,
+            rival,
+            isPlaced: system.isPlaced,
+          };
           return { variant, site: { ...site, established }, config: configOf(comparison, system) };
         }),
       );

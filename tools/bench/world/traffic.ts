@@ -16,6 +16,8 @@ export interface Established extends Pick<WorldRun, 'rival' | 'isPlaced'> {
   readonly staleSeconds: number;
   /** A visit is a page view: the page, and then 15 assets with a TTL of a day. */
   readonly hasAssets: boolean;
+  /** This many tags that match nothing are purged when the count begins. */
+  readonly purgedTags?: number | undefined;
 }
 
 export interface Site extends Pick<WorldRun, 'backendFaults'> {
@@ -47,6 +49,9 @@ const CLIENTS_OF_CENTER = 1_000;
 
 export const urlOf = ({ maxAge, bytes, takesMs }: Page, i: number): string =>
   `https://shop.test/cached/${i}?maxAge=${maxAge}&bytes=${bytes}&takesMs=${takesMs}`;
+
+/** NaN if the URL is not from `urlOf`. */
+export const pageNumberOf = (url: string): number => Number(/\/cached\/(\d+)/.exec(url)?.[1]);
 
 export function runOf(site: Site, seed: number): WorldRun {
   const { rps, pages, preloaded, postShare, warmUpSeconds, seconds } = site;
@@ -100,8 +105,8 @@ export function runOf(site: Site, seed: number): WorldRun {
 export function chooser(shares: readonly number[], random: Random): () => number {
   return () => {
     let left = random.next();
-    for (const [i, share] of shares.entries()) {
-      left -= share;
+    for (let i = 0; i < shares.length; i++) {
+      left -= shares[i] as number;
       if (left < 0) return i;
     }
     return shares.length - 1;

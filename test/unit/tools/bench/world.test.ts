@@ -91,14 +91,31 @@ describe('an established site', () => {
   const site = { ...SITE, pages: Array.from({ length: 20 }, () => ({ ...PAGE, maxAge: 86_400 })) };
 
   it('replays only the copies that would still be there', () => {
-    const copiesOf = (maxAge: number) => {
+    const warmShareOf = (maxAge: number) => {
       const pages = site.pages.map((one) => ({ ...one, maxAge }));
-      const { visits, centers } = establishedRunOf({ ...site, pages }, established, 1);
-      return new Set(visits.filter(([atMs]) => atMs < 60_000).map(([, i, file]) => `${centers[i]} ${file}`))
-        .size;
+      const { visits, centers, targets } = establishedRunOf({ ...site, pages }, established, 1);
+      const copiesOf = (isReplay: boolean) =>
+        visits
+          .filter(([atMs, , file]) => atMs < 60_000 === isReplay && targets[file]?.method === 'GET')
+          .map(([, i, file]) => `${centers[i]} ${targets[file]?.url}`);
+      const [left, wanted] = [new Set(copiesOf(true)), [...new Set(copiesOf(false))]];
+      return wanted.filter((copy) => left.has(copy)).length / wanted.length;
     };
-    expect(copiesOf(86_400)).toBe(12 * 20);
-    expect(copiesOf(1)).toBeLessThanOrEqual(12 * 5);
+    expect(warmShareOf(86_400)).toBe(1);
+    expect(warmShareOf(1)).toBeLessThan(0.5);
+  });
+
+  it('has reloads, variants, forms and purges, in its history and while it is counted', () => {
+    const run = establishedRunOf({ ...site, seconds: 120 }, { ...established, purgedTags: 400 }, 1);
+    const sentIn = (fromMs: number, untilMs: number) =>
+      JSON.stringify(
+        run.visits.flatMap(([atMs, , i]) => (atMs >= fromMs && atMs < untilMs ? [run.targets[i]] : [])),
+      );
+    const [history, counted] = [sentIn(0, 60_000), sentIn(run.fromMs, run.untilMs)];
+    for (const sign of ['max-age=0', '"de"', '/carts/'])
+      expect([history.includes(sign), counted.includes(sign)], sign).toEqual([true, true]);
+    expect(history.match(/archive/g)).toHaveLength(12 * 30);
+    expect(counted.match(/archive|tag-/g)).toHaveLength(30 + 400);
   });
 
   it('pays for the start of each isolate once, and for every asset of a page view', () => {

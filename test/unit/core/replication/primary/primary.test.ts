@@ -439,7 +439,7 @@ describe('backups', () => {
 describe('after the last commit', () => {
   it('the resend timer ends with the last reply, and starts again with the next op', () => {
     const primary = warmedUp();
-    const isArmed = () => primary.state.timers.has('resend');
+    const isArmed = () => Boolean(primary.state.primary?.resendAt);
     submit(primary, 'a');
     primary.receive(1, ok(2, 1));
     expect(isArmed()).toBe(true);
@@ -464,7 +464,9 @@ describe('after the last commit', () => {
     ]);
     for (const replica of [1, 2]) {
       primary.receive(replica, ok(2, 2));
-      expect(primary.effects).toEqual([]);
+      expect(primary.effects).toEqual(
+        replica === 1 ? [] : [{ type: 'setTimer', name: 'resend', afterMs: null }],
+      );
     }
     primary.now += 500;
     expect(primary.run({ type: 'timer', name: 'resend' })).toEqual([]);
