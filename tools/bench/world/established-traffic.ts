@@ -3,6 +3,7 @@
 // order within a minute.
 
 import { seededRandom } from '../../../core/random.ts';
+import { DEFAULT_LIMITS, TOMBSTONE_TTL_MS } from '../../../core/replication/state/limits.ts';
 import { GRAIN_MS, isolatesFor, zipfShares } from '../../cost/meter/geography.ts';
 import type { WorldRequest, WorldRun, WorldTarget } from '../../cost/meter/world-protocol.ts';
 import { LANGUAGES, pageTarget, postOf, purgesOf, RELOAD_SHARE } from './ordinary-traffic.ts';
@@ -12,6 +13,7 @@ import { chooser, type Established, type Page, type Site, urlOf } from './traffi
 const IDLE_MS = 600_000;
 const LIFE_MS = 3_600_000;
 const REPLAY_MS = 60_000;
+const PLAY_FROM_MS = 190_000;
 const ASSET: Page = { maxAge: 86_400, bytes: 2_000, takesMs: 10 };
 const [COMMON_ASSETS, OWN_ASSETS] = [12, 3];
 /** An isolate that outlasts the history keeps this many requests in any case, so that its code is warm. */
@@ -26,13 +28,13 @@ interface Visit {
 
 export function establishedRunOf(site: Site, established: Established, seed: number): WorldRun {
   const { historySeconds, staleSeconds, purgedTags, rival, isPlaced } = established;
-  const fromMs = REPLAY_MS + 1_000 * site.warmUpSeconds;
+  const fromMs = PLAY_FROM_MS + 1_000 * site.warmUpSeconds;
   const untilMs = fromMs + 1_000 * site.seconds;
   const { visits, centers } = visitsOf(site, established, untilMs, seed);
-  for (const purge of purgesOf(REPLAY_MS - 1_000 * historySeconds, fromMs, untilMs, purgedTags))
+  for (const purge of purgesOf(PLAY_FROM_MS - 1_000 * historySeconds, fromMs, untilMs, purgedTags))
     visits.push({ ...purge, isolate: 0, center: 0 });
   visits.sort((a, b) => a.atMs - b.atMs);
-  const played = visits.filter(({ atMs }) => atMs >= REPLAY_MS);
+  const played = visits.filter(({ atMs }) => atMs >= PLAY_FROM_MS);
   const history = visits.slice(0, visits.length - played.length);
   const replayed = reduceHistory(history, played, untilMs - 1_000 * staleSeconds).map(
     (visit, i, { length }) => ({
@@ -40,7 +42,7 @@ export function establishedRunOf(site: Site, established: Established, seed: num
       atMs: 1_000 * Math.floor((i * REPLAY_MS) / length / 1_000),
     }),
   );
-  const all = [...replayed, ...played];
+  const all = [...replayed, ...sweepingPosts(), ...played];
   return {
     seed,
     centers,
@@ -68,6 +70,18 @@ function reduceHistory(history: readonly Visit[], played: readonly Visit[], fres
     replayed.push(kept === undefined ? { ...visit, isolate: center } : visit);
   }
   return replayed.reverse();
+}
+
+/**
+ * These age the history's tombstones, and then fill the shard's buffer, so that it deletes them. Otherwise the deletions
+ * of many hours would be billed within the count.
+ */
+function sweepingPosts(): Visit[] {
+  const ageMs = TOMBSTONE_TTL_MS + 1_000;
+  const burst = Array.from({ length: DEFAULT_LIMITS.overlayOpsMax + 1 }, (_, n) => 2 * ageMs + 50 * n);
+  return [ageMs, ...burst].flatMap((ms) =>
+    postOf(0).map((target) => ({ atMs: REPLAY_MS + ms, isolate: 0, center: 0, target })),
+  );
 }
 
 function filesOf({ target: { assets = [], ...page }, ...visit }: Visit): Visit[] {
@@ -98,7 +112,11 @@ function visitsOf(site: Site, { historySeconds, hasAssets }: Established, untilM
   const centers = [...shares.keys()];
   const running = new Map<string, { isolate: number; endsAt: number; lastAt: number; served: number }>();
   const visits: Visit[] = [];
-  for (let t = REPLAY_MS - 1_000 * historySeconds; t < untilMs; t += -gapMs * Math.log(1 - random.next())) {
+  for (
+    let t = PLAY_FROM_MS - 1_000 * historySeconds;
+    t < untilMs;
+    t += -gapMs * Math.log(1 - random.next())
+  ) {
     const [center, page, lifeMs] = [nextCenter(), nextPage(), 2 * LIFE_MS * random.next()];
     const slot = `${center} ${Math.floor(random.next() * isolatesFor(site.rps * (shares[center] as number)))}`;
     let own = running.get(slot);
