@@ -9,6 +9,7 @@ import { withFallback } from '../fallback.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
+import { hasOnlyRouteTtl } from '../sharing-rule.ts';
 import { hasTtl, staleUseMs } from '../stale-windows.ts';
 import { STATUSES_OF_THE_REQUEST } from '../statuses.ts';
 import type { StoredResponse } from '../stored-response.ts';
@@ -81,11 +82,19 @@ export function decideSuperseding(
  * confirmation would repeat a GET that may have an effect.
  */
 export function needsConfirmation(stored: StoredResponse, policy: CachePolicy): boolean {
-  const { mayBePersonal, alwaysValidate, vary, keyParts } = stored;
-  const isPerCookie = [...vary, ...keyParts].some(([name, value]) => /^cookie(:|$)/.test(name) && value);
-  if (!mayBePersonal && !isPerCookie) return true;
-  return !alwaysValidate && (hasTtl(stored) || staleUseMs(stored, policy) > 0);
+  if (!stored.mayBePersonal && !isPerCookie(stored)) return true;
+  return !stored.alwaysValidate && (hasTtl(stored) || staleUseMs(stored, policy) > 0);
 }
+
+/**
+ * False if the confirmation would carry a user's cookies to an origin that has not declared the GET cacheable. It might
+ * act on that user's session, so the stale response is dropped instead.
+ */
+export const isSafeToConfirm = (stored: StoredResponse, policy: CachePolicy): boolean =>
+  !isPerCookie(stored) || !hasOnlyRouteTtl(stored, policy);
+
+const isPerCookie = ({ vary, keyParts }: StoredResponse): boolean =>
+  [...vary, ...keyParts].some(([name, value]) => /^cookie(:|$)/.test(name) && value);
 
 /**
  * `exchange` is a request like the one that stored the page (fetcher.ts). True if the origin no longer lets that client
@@ -105,7 +114,7 @@ export function confirmsWithdrawal(
 
 /**
  * For a request that no stored variant or part can serve: the stored page that the origin's response may concern. A
- * stale one comes first, since only that can be withdrawn.
+ * stale one comes first, since only that can be withdrawn, and of those one that can be confirmed without cookies.
  */
 export function siblingOf(
   request: KeyedRequest,
@@ -114,7 +123,8 @@ export function siblingOf(
 ): StoredResponse | undefined {
   const keyParts = withFallback(request.keyParts, request.fallback ?? null);
   const pages = stored.filter((other) => other.status < 300 && isSameSelection(other.keyParts, keyParts));
-  return pages.find((page) => page.freshUntilAt <= nowMs) ?? pages[0];
+  const stale = pages.filter((page) => page.freshUntilAt <= nowMs);
+  return stale.find((page) => !isPerCookie(page)) ?? stale[0] ?? pages[0];
 }
 
 /** False if the response is a failure, or is about the request or another pool. */

@@ -7,6 +7,7 @@ import {
   confirmsWithdrawal,
   decideStorableOver,
   decideSuperseding,
+  isSafeToConfirm,
   needsConfirmation,
   siblingOf,
 } from '../../../../core/cache/storing/supersede.ts';
@@ -29,8 +30,8 @@ function exchangeOf(
   return { request, response: { status, fields }, keyParts, requestedAt: 0, receivedAt: 0 };
 }
 
-function storedOf(exchange: Exchange): StoredResponse {
-  const storable = decideStorable(exchange, POLICY);
+function storedOf(exchange: Exchange, policy = POLICY): StoredResponse {
+  const storable = decideStorable(exchange, policy);
   if (storable.type !== 'storable') throw new Error(storable.reason);
   return storable.stored;
 }
@@ -71,6 +72,27 @@ describe('needsConfirmation', () => {
       expect(needsConfirmation(storedOf(exchangeOf(request, 200, fields, key)), POLICY)).toBe(isNeeded);
     },
   );
+});
+
+describe('a variant by cookies', () => {
+  const policy = { ...POLICY, defaultTtlSeconds: 60 };
+  const variantFor = (request: Exchange['request'], fields: Fields) =>
+    storedOf(exchangeOf(request, 200, [...fields, ['vary', 'cookie']]), policy);
+
+  it.each<[Exchange['request'], Fields, boolean]>([
+    [WITH_COOKIE, [], false],
+    [WITH_COOKIE, FRESH, true],
+    [GET, [], true],
+  ])('fetched by %j, with %j, is safe to confirm: %s', (request, fields, isSafe) => {
+    expect(isSafeToConfirm(variantFor(request, fields), policy)).toBe(isSafe);
+  });
+
+  it('leaves the confirmation to the anonymous variant', () => {
+    const [own, anonymous] = [variantFor(WITH_COOKIE, []), variantFor(GET, [])];
+    const request = { ...GET, keyParts: [] };
+    expect(siblingOf(request, [own, anonymous], 60_000)).toBe(anonymous);
+    expect(siblingOf(request, [{ ...anonymous, freshUntilAt: 90_000 }, own], 60_000)).toBe(own);
+  });
 });
 
 describe('decideSuperseding', () => {
