@@ -51,10 +51,12 @@ async function withConfig(config: ConfigDocument, test: () => Promise<void>): Pr
 }
 
 describe('a working deployment', () => {
-  it("tests a backend with the route's headers, which its guard may ask for", async () => {
+  it("tests a pool and its fallback with the route's headers, which their guard may ask for", async () => {
     const setHeaders = { 'X-Key': { secret: 'ORIGIN_KEY' }, 'X-Scheme': { template: '{scheme}' } };
     const routes = [{ id: 'all', pool: 'web', request: { setHeaders } }];
-    await withConfig({ ...configWith([backendA()]), routes }, async () => {
+    const backends = [backendA()];
+    const pools = { web: { backends, fallbackPool: 'spare' }, spare: { backends } };
+    await withConfig({ ...configWith(backends), pools, routes }, async () => {
       product.origins[0]?.reset();
       await verify();
       const sent = product.origins[0]?.ledger

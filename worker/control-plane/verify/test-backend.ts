@@ -147,15 +147,20 @@ function destinationOf(tested: TestTarget) {
   return { path, page: isServed && path !== root ? root : null, host: named ?? new URL(request.url).host };
 }
 
-const routesOf = ({ snapshot, pool }: TestTarget) =>
+const routesOf = ({ snapshot, pool }: TestTarget, name = pool.name) =>
   snapshot.config.routes.filter(
-    (route) => route.pool === pool.name || route.split?.some((part) => part.pool === pool.name),
+    (route) => route.pool === name || route.split?.some((part) => part.pool === name),
   );
 
 /** What the host's route sets for this pool. Nothing if a secret is missing, which another check reports. */
 function configuredHeadersOf(tested: TestTarget, values: TemplateValues): Record<string, string> {
   const { edge, snapshot, pool } = tested;
-  const routes = routesOf(tested);
+  // A fallback pool gets the requests of the pools that it stands in for.
+  const names = new Set([pool.name]);
+  for (const name of names)
+    for (const [other, { fallbackPool }] of Object.entries(snapshot.config.pools))
+      if (fallbackPool === name) names.add(other);
+  const routes = [...names].flatMap((name) => routesOf(tested, name));
   const route = routes.find(({ match }) => match.hosts?.includes(values.target.host)) ?? routes[0];
   const auth = snapshot.config.routes.find(({ forwardAuth }) => forwardAuth?.pool === pool.name)?.forwardAuth;
   const secrets = new SecretResolver(edge.env);
