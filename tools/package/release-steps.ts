@@ -13,8 +13,11 @@ const VITEST = 'node_modules/vitest/vitest.mjs';
 
 /** The commit of the last release, which is 0.6.0. */
 const LAST_RELEASE = 'd5bd4f78';
-/** The broken sites that may be worse than on that release. On 326, a frozen backend keeps its share beside a lighter one. */
-const ACCEPTED_SITES = '326';
+/**
+ * The broken sites that may be worse than on that release. On 326, a frozen backend keeps its share beside a lighter one.
+ * On 388, an outage reaches the site's `fall` just before it ends, where that release stays one probe short.
+ */
+const ACCEPTED_SITES = '326,388';
 
 /** These test the repository itself, so every file is their input. */
 const OF_REPOSITORY = [

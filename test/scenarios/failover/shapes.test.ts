@@ -61,6 +61,13 @@ describe.each(['folders', 'api', 'endpoint'] as const)(
   },
 );
 
+it('a primary whose errors take a second hands over to the fallback pool, though it has a backlog', async () => {
+  const site = shaped('last-500', 'fallback+probes', 'one', {});
+  const faults = (site.faults ?? []).map((fault) => ({ ...fault, holdMs: 1_000 }));
+  // Eight errors, and the 20 requests that arrive during the last of them and the retest.
+  expect((await costsAt({ ...site, faults })).failed).toBeLessThanOrEqual(30);
+});
+
 it.each(['kill', 'restart'] as const)('a guarded origin loses nothing in a %s', async (incident) => {
   expect(await costsAt(shaped(incident, 'plain', 'many', { isGuarded: true }))).toMatchObject({
     failed: 0,

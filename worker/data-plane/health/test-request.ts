@@ -40,8 +40,9 @@ export async function testBackend(
   const { testPages } = pool.state;
   const fields = withSecrets(ctx, ctx.fields);
   const nowMs = ctx.edge.now();
-  if ('code' in fields || nowMs < state.retestEndsAt || !tryExtraWork(pool, nowMs, [backend]))
-    return 'unknown';
+  // Slow errors look like a backlog, which must not keep a failing backend from its test.
+  const spared = hasFailed ? [] : [backend];
+  if ('code' in fields || nowMs < state.retestEndsAt || !tryExtraWork(pool, nowMs, spared)) return 'unknown';
   // The path of an auth request comes from the configuration.
   const page = ctx.isAuthRequest ? pageOf(ctx) : testPages.choose(pageOf(ctx), hasFailed);
   const { attemptMs, firstByteMs } = pool.config.timeouts;

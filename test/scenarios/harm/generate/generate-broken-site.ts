@@ -78,18 +78,22 @@ export function generateBrokenSite(seed: number): Site {
     ...traffic(OPENS_AT_MS, thinsAtMs, everyMs),
     ...traffic(thinsAtMs, endsAtMs, Math.max(everyMs, (endsAtMs - thinsAtMs) / REQUESTS.later)),
   ];
-  const what = [isRolling && 'rolling', incident, Number(fault?.effect)].filter(Boolean).join('-');
+  const visitors = distribute(chance, layout, arrivals);
+  const slow = incident === 'pages' && chance.hits(0.25) && { holdMs: 2_000 };
+  const what = [isRolling && 'rolling', slow && 'slow', incident, Number(fault?.effect)]
+    .filter(Boolean)
+    .join('-');
   const site: Site = {
     seed,
     summary: `${layout} ${summary} ${what}(${victims.map(({ id }) => id[0])}) ${forMs / 1_000}s`,
     config,
     servers,
-    faults: fault ? spans.map((span) => ({ ...span, ...fault })) : [],
+    faults: fault ? spans.map((span) => ({ ...span, ...fault, ...slow })) : [],
     pauses: fault ? [] : spans,
     purges: [],
     otherWorkMs: TRIVIAL_MS,
     healthyUntilMs: beginsAtMs,
-    ...distribute(chance, layout, arrivals),
+    ...visitors,
   };
   return withShape(site, shape, names.session);
 }

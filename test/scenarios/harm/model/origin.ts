@@ -48,8 +48,10 @@ export class Origin {
     const resource = { ...usual, workMs: this.#faultAt(server, atMs)?.workMs ?? usual.workMs };
     const ofStranger = this.#strangersStatus(target, usual, cookies);
     const isShallow = ofStranger !== null || target === '/healthz';
-    const status = this.#faultyStatus(server, isShallow, atMs) ?? ofStranger ?? statusAt(resource, atMs);
-    const { workMs, holdMs = 0, ttlSeconds }: Resource = status === 200 ? resource : { workMs: TRIVIAL_MS };
+    const faulty = this.#faultyStatus(server, isShallow, atMs);
+    const error = { workMs: TRIVIAL_MS, holdMs: (faulty && this.#faultAt(server, atMs)?.holdMs) ?? 0 };
+    const status = faulty ?? ofStranger ?? statusAt(resource, atMs);
+    const { workMs, holdMs = 0, ttlSeconds }: Resource = status === 200 ? resource : error;
     const freeAt = this.#freeAt.get(server) as number[];
     const firstFreeAt = Math.min(...freeAt);
     const doneMs = this.#endOf(server, Math.max(atMs, firstFreeAt), workMs);

@@ -32,6 +32,8 @@ export interface Fault extends Span {
   readonly sparesProbes?: boolean;
   /** Only every nth request gets the status. Default 1. */
   readonly every?: number;
+  /** How long an error takes, as when the application waits for its database. */
+  readonly holdMs?: number;
   /** With the status 200, how long every page takes. */
   readonly workMs?: number;
 }
