@@ -52,6 +52,8 @@ type TelemetryEnv = WatcherParts['env'];
 const FREE_SLOTS_EVERY_MS = 60_000;
 /** With the period that has begun, this stays within the half hour that the top URLs cover at least. */
 const NOT_CACHED_MINUTES = 25;
+/** All that is kept. */
+const SITE_NAME_MINUTES = 60;
 /** The checks read as many events as the status does. */
 const CHECKED_EVENTS = 500;
 
@@ -88,6 +90,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       env,
       storeEvents: (events) => this.eventStore.add(events),
       runs: (nowMs) => this.runStore.current(nowMs),
+      recentUrls: () => this.trafficStore.recent(Date.now(), SITE_NAME_MINUTES).summary.urls,
       figures: (nowMs) => ({
         stats: this.#stats(nowMs),
         events: this.eventStore.page(null, CHECKED_EVENTS).events,
@@ -114,7 +117,12 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       this.inFlight.report(batch.isolate, batch.inFlight, nowMs, schedule.quietMs ?? schedule.everyMs);
     await this.#freeSlots(nowMs);
     const tails = this.tails.orders(Date.now());
-    return tails.length === 0 ? schedule : { ...schedule, tails };
+    const watchedUrls = this.runStore.current(nowMs).flatMap(({ endpoint, url }) => endpoint ?? url ?? []);
+    return {
+      ...schedule,
+      ...(tails.length > 0 && { tails }),
+      ...(watchedUrls.length > 0 && { watchedUrls }),
+    };
   }
 
   /**

@@ -4,7 +4,7 @@ import { type AlertFormat, formatOf, mayBeCustomFlow } from '../formats/alert-fo
 import { hashKey } from '../sharding/key-hash.ts';
 import { plain, visible } from '../text/plain-text.ts';
 import { formatDuration, sentence } from '../text/sentences.ts';
-import type { Alert } from './alert-tracker.ts';
+import type { Alert } from './alert.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
 const JSON_TEXT_MAX = 1_000;
@@ -51,18 +51,20 @@ const BODIES: Record<AlertFormat, (alert: Alert, receiver: ResolvedReceiver) => 
   }),
 
   pagerduty(alert, { routingKey, deployment }) {
-    const { type, subject, what, severity, since, endedAt } = alert;
+    const { type, subject, severity, since, endedAt, problems = [] } = alert;
     // The source includes the deployment id, so that staging does not resolve an incident of production.
     const source = deployment === undefined ? 'roundel' : `roundel-${deployment}`;
     const event = { routing_key: routingKey, dedup_key: dedupKey(`${source}:${type}:${subject}`) };
     if (endedAt !== null) return { ...event, event_action: 'resolve' };
     const payload = {
-      summary: truncate(sentence(what), PAGERDUTY_SUMMARY_MAX),
+      summary: truncate(sentence(lineOf(alert)), PAGERDUTY_SUMMARY_MAX),
       source,
       severity,
       timestamp: new Date(since).toISOString(),
       component: plain(subject),
       class: type,
+      // The summary may be too short to name them all.
+      ...(problems.length > 1 && { custom_details: { problems } }),
     };
     return { ...event, event_action: 'trigger', client: 'Roundel', payload };
   },
@@ -78,9 +80,12 @@ const SLACK_ESCAPES: Readonly<Record<string, string>> = {
 
 function jsonBody(alert: Alert): object {
   const { what, since, endedAt, times, ...rest } = alert;
-  const text = endedAt === null ? `Roundel: ${what}` : `Roundel: over after ${durationOf(alert)}: ${what}`;
+  const text =
+    endedAt === null
+      ? `Roundel: ${lineOf(alert)}`
+      : `Roundel: over after ${durationOf(alert)}: ${lineOf(alert)}`;
   return {
-    text: plain(text).slice(0, JSON_TEXT_MAX),
+    text: truncate(text, JSON_TEXT_MAX),
     ...rest,
     what: sentence(what),
     since: new Date(since).toISOString(),
@@ -102,7 +107,7 @@ function adaptiveCard(alert: Alert): object {
     version: '1.2',
     body: [
       paragraph(titleOf(alert), { weight: 'bolder', color }),
-      paragraph(truncate(sentence(alert.what), TEAMS_TEXT_MAX)),
+      paragraph(truncate(sentence(lineOf(alert)), TEAMS_TEXT_MAX)),
     ],
   };
 }
@@ -111,9 +116,15 @@ const durationOf = ({ since, endedAt, times }: Alert): string =>
   `${formatDuration((endedAt ?? since) - since)}${times > 1 ? ` (${times} times)` : ''}`;
 
 const titleOf = (alert: Alert): string =>
-  alert.endedAt === null ? `Roundel ${alert.severity}` : `Roundel resolved after ${durationOf(alert)}`;
+  alert.endedAt === null
+    ? `Roundel ${alert.isUpdate ? 'update' : alert.severity}`
+    : `Roundel resolved after ${durationOf(alert)}`;
 
-const chatLine = (alert: Alert): string => `${titleOf(alert)}: ${alert.what}`;
+const chatLine = (alert: Alert): string => `${titleOf(alert)}: ${lineOf(alert)}`;
+
+/** The site follows the first problem, since a long line is cut. */
+const lineOf = ({ what, site }: Alert): string =>
+  site ? what.replace(/(?=; )|$/, () => ` (on ${site})`) : what;
 
 /** One line of at most `max` UTF-16 units after escaping. Never cuts an escape or a character in two. */
 function truncate(text: string, max: number, escaped = (character: string) => character): string {

@@ -1,18 +1,11 @@
 // Keeps the problem log, and queues alerts for each receiver (a configured webhook) as problems begin and end. A receiver
-// that lists event types hears of each such problem at once, and any other of each outage (outages.ts). It schedules
+// that lists event types hears of each such problem at once, and any other in groups (grouping.ts). It schedules
 // retries but sends nothing itself. The state is plain data, so that the Telemetry object can persist it.
 
 import { definitionOf, type EventRecord, isHostEventType } from '../events/event.ts';
 import { formatOf } from '../formats/alert-formats.ts';
 import { isRecorded } from '../problems/history.ts';
-import { dueAt, withAnnouncements } from '../problems/outages.ts';
-import {
-  isFoundByCheck,
-  type Named,
-  type ProblemRecord,
-  REPEAT_MS,
-  severityOf,
-} from '../problems/problem.ts';
+import { isSame, type ProblemRecord, REPEAT_MS, severityOf } from '../problems/problem.ts';
 import {
   type Advance,
   adjustedToClock,
@@ -22,22 +15,17 @@ import {
   type ProblemLog,
 } from '../problems/problem-log.ts';
 import { isFuture } from '../time/clock-steps.ts';
+import { type Alert, alertOf } from './alert.ts';
+import {
+  type Groups,
+  type Message,
+  messageTimes,
+  nextAnnouncement,
+  nextResolution,
+  openAlerts,
+  withoutOrphans,
+} from './grouping.ts';
 import { keyOf, type Receiver } from './receiver.ts';
-
-export interface Alert {
-  readonly id: string;
-  readonly state: 'began' | 'ended';
-  readonly severity: 'warning' | 'error';
-  readonly type: string;
-  readonly subject: string;
-  /** Human-readable message. */
-  readonly what: string;
-  /** Epoch ms. */
-  readonly since: number;
-  readonly endedAt: number | null;
-  /** How often the problem has been reported. */
-  readonly times: number;
-}
 
 /** An alert that an edge delivered itself, because the Telemetry object could not. */
 export interface Delivery {
@@ -54,7 +42,7 @@ interface Queue {
   retryAt: number;
 }
 
-export interface AlertState extends ProblemLog {
+export interface AlertState extends ProblemLog, Groups {
   receivers: readonly Receiver[];
   /** The receivers must be reloaded from the configuration. */
   isOutdated: boolean;
@@ -69,13 +57,14 @@ export const newAlertState = (): AlertState => ({
   receivers: [],
   isOutdated: true,
   ...EMPTY_LOG,
+  closing: [],
   queues: {},
   sent: 0,
 });
 
 /** Releases up to 0.5.0 stored fewer fields, and had announced every open problem. */
 export function parseAlertState(text: string): AlertState {
-  const state: AlertState = { ...EMPTY_LOG, ...JSON.parse(text) };
+  const state: AlertState = { ...EMPTY_LOG, closing: [], ...JSON.parse(text) };
   const upgraded = (one: ProblemRecord): ProblemRecord => {
     const { type, subject, what, since, lastAt = since, overAt } = one;
     const wasSent = !definitionOf(type).isOptIn || type === 'request-failed';
@@ -88,11 +77,13 @@ export function parseAlertState(text: string): AlertState {
       ...(wasSent && { announced: { type, subject, what } }),
     };
   };
-  return { ...state, open: state.open.map((one) => (one.turnSince === undefined ? upgraded(one) : one)) };
+  const open = state.open.map((one) => (one.turnSince === undefined ? upgraded(one) : one));
+  return { ...state, ...withoutOrphans({ open, closing: state.closing }) };
 }
 
-/** The limit is for all receivers together, since the state is stored in one row. */
+/** The limit is for the problems in all queues together, since the state is stored in one row. */
 const QUEUED_MAX = 1_000;
+const sizeOf = ({ problems }: Alert): number => problems?.length ?? 1;
 /** Slack takes one message a second, Teams two. */
 const CHAT_GAP_MS = 1_000;
 const GIVE_UP_AFTER_MS = 3_600_000;
@@ -106,17 +97,11 @@ function sharedIdOf({ type, subject, since }: ProblemRecord): string | null {
   return isHostEventType(type) ? `${type}:${subject}:${since}` : null;
 }
 
-const isSevereEnough = ({ minSeverity }: Receiver, type: string): boolean =>
-  minSeverity !== 'error' || severityOf(type) === 'error';
-
 const listsTypes = ({ events }: Receiver): boolean => events.length > 0;
 
-/** The name under which a receiver hears of a problem, if it does. */
-function nameFor(receiver: Receiver, problem: Named & Pick<ProblemRecord, 'announced'>): Named | undefined {
-  const listed = receiver.events.includes(problem.type) ? problem : undefined;
-  const name = listsTypes(receiver) ? listed : problem.announced;
-  return name && isSevereEnough(receiver, name.type) ? name : undefined;
-}
+const wants = (receiver: Receiver, type: string): boolean =>
+  (listsTypes(receiver) ? receiver.events.includes(type) : !definitionOf(type).isOptIn) &&
+  (receiver.minSeverity !== 'error' || severityOf(type) === 'error');
 
 /** Describes a failed delivery. */
 export interface DeliveryFailure {
@@ -152,27 +137,29 @@ export class AlertTracker {
     const step = advance(state, seen);
     Object.assign(state, step.log);
     for (const receiver of state.receivers) {
-      for (const problem of step.began) this.#enqueue(receiver, problem, null);
-      for (const problem of step.ended) this.#enqueue(receiver, problem, problem.lastAt);
-      for (const one of step.refused)
-        if (nameFor(receiver, definitionOf(one.type).isOptIn ? one : { ...one, announced: one }))
-          this.#drop(1);
+      this.#enqueueListed(receiver, 'began', step.began);
+      this.#enqueueListed(receiver, 'ended', step.ended);
+      for (const { type } of step.refused) if (wants(receiver, type)) this.#drop(1);
     }
     return step;
   }
 
-  /** Announces the outages that have lasted, and closes the problems that stayed away and do not persist. Returns those. */
+  /** Announces the problems that have lasted, and closes the ones that stayed away and do not persist. Returns those. */
   announce(
     nowMs: number,
     persists: (problem: ProblemRecord) => boolean = () => false,
   ): readonly ProblemRecord[] {
     const { state } = this;
-    const open = withAnnouncements(state.open, nowMs);
-    const news = open.filter(({ announced }, index) => announced && !state.open[index]?.announced);
-    Object.assign(state, { open });
-    for (const receiver of state.receivers.filter((one) => !listsTypes(one)))
-      for (const problem of news) this.#enqueue(receiver, problem, null);
-    return this.observe({ type: 'time', at: nowMs, persists }).ended;
+    this.#enqueueGroups(nowMs);
+    const { ended } = this.observe({ type: 'time', at: nowMs, persists });
+    Object.assign(state, {
+      closing: [
+        ...state.closing,
+        ...ended.filter((one) => one.announced ?? one.joined).map((one) => ({ ...one, closedAt: nowMs })),
+      ],
+    });
+    this.#enqueueGroups(nowMs);
+    return ended;
   }
 
   /**
@@ -225,7 +212,10 @@ export class AlertTracker {
     for (const key of Object.keys(state.queues)) {
       if (!receivers.some((one) => keyOf(one) === key)) delete state.queues[key];
     }
-    for (const problem of state.open) for (const receiver of added) this.#enqueue(receiver, problem, null);
+    for (const receiver of added) {
+      this.#enqueueListed(receiver, 'began', state.open);
+      if (!listsTypes(receiver)) for (const message of openAlerts(state)) this.#enqueue(receiver, message);
+    }
   }
 
   /** Returns the next alert of each receiver that is due for a delivery attempt. */
@@ -276,44 +266,57 @@ export class AlertTracker {
    * still be open.
    */
   wakeAt(nowMs: number): number | null {
-    const { open } = this.state;
-    const times = open.flatMap(({ overAt }) => overAt ?? []);
-    for (const problem of open) {
-      // Checks announce what they find. A problem that only repeats needs another event to become due.
-      const due = isFoundByCheck(problem.type) ? null : dueAt(problem, open, nowMs);
-      if (due !== null && (problem.overAt === null || due <= problem.lastAt)) times.push(due);
-    }
+    const times = [
+      ...this.state.open.flatMap(({ overAt }) => overAt ?? []),
+      ...messageTimes(this.state, nowMs),
+    ];
     for (const { alerts, retryAt } of Object.values(this.state.queues))
       if (alerts.length > 0) times.push(retryAt);
     return times.length === 0 ? null : Math.min(...times);
   }
 
-  #enqueue(receiver: Receiver, problem: ProblemRecord, endedAt: number | null): void {
-    const name = nameFor(receiver, problem);
-    if (name === undefined || (endedAt === null && problem.deliveredTo?.includes(keyOf(receiver)))) return;
-    const { type, subject } = name;
-    const { since, times } = problem;
-    // A check's last message has the final counts.
-    const { what } = endedAt !== null && isFoundByCheck(type) ? problem : name;
+  /** The receivers whose next alert has failed, and since when. */
+  failingReceivers(): { readonly receiver: Receiver; readonly since: number }[] {
+    return this.state.receivers.flatMap((receiver) => {
+      const since = this.#queueOf(receiver)?.failedAt ?? null;
+      return since === null ? [] : { receiver, since };
+    });
+  }
+
+  #enqueueGroups(nowMs: number): void {
+    const { state } = this;
+    for (const next of [nextResolution, nextAnnouncement])
+      for (let step = next(state, nowMs); step !== null; step = next(state, nowMs)) {
+        Object.assign(state, step.groups);
+        for (const receiver of state.receivers)
+          if (step.message && !listsTypes(receiver)) this.#enqueue(receiver, step.message);
+      }
+  }
+
+  #enqueueListed(receiver: Receiver, type: Alert['state'], problems: readonly ProblemRecord[]): void {
+    for (const problem of problems.filter((one) => receiver.events.includes(one.type))) {
+      const leader = { ...problem, announced: undefined };
+      const [added, resolved] = type === 'began' ? [[leader], []] : [[], [leader]];
+      this.#enqueue(receiver, { type, leader, added, resolved, remaining: [] });
+    }
+  }
+
+  #enqueue(receiver: Receiver, message: Message): void {
+    const { type, leader } = message;
+    const content = alertOf(message, receiver.minSeverity);
+    if (content === null || (type === 'began' && leader.deliveredTo?.includes(keyOf(receiver)))) return;
+    const alert = {
+      id: (type === 'began' ? sharedIdOf(leader) : null) ?? `${++this.state.sent}`,
+      ...content,
+    };
     const queue = this.#queueOf(receiver) ?? { alerts: [], failedAt: null, tries: 0, retryAt: 0 };
     this.state.queues[keyOf(receiver)] = queue;
-    const state = endedAt === null ? 'began' : 'ended';
-    const alert: Alert = {
-      id: (endedAt === null ? sharedIdOf(problem) : null) ?? `${++this.state.sent}`,
-      state,
-      severity: severityOf(type),
-      type,
-      subject,
-      what,
-      since,
-      endedAt,
-      times,
-    };
-    // A newer alert replaces an unsent one about the same problem, except the first in the queue, which may be in
-    // flight.
-    const waiting = queue.alerts.findIndex((one, i) => i > 0 && one.type === type && one.subject === subject);
-    if (waiting !== -1) queue.alerts.splice(waiting, 1);
-    if (queue.alerts.length < QUEUED_MAX / this.state.receivers.length) queue.alerts.push(alert);
+    // A newer alert replaces an unsent one about the same problem alone, except the first in the queue, which may be
+    // in flight.
+    const waiting = queue.alerts.findIndex((one, i) => i > 0 && isSame(one, alert) && sizeOf(one) === 1);
+    if (waiting !== -1 && type !== 'update') queue.alerts.splice(waiting, 1);
+    const queued = queue.alerts.reduce((sum, one) => sum + sizeOf(one), 0);
+    if (queued < QUEUED_MAX / this.state.receivers.length) queue.alerts.push(alert);
     else this.#drop(1);
   }
 

@@ -3,13 +3,8 @@
 // supervisor, and announces only the beginning of a problem.
 
 import type { HostEvent } from '../events/event.ts';
-import {
-  type Alert,
-  AlertTracker,
-  type Delivery,
-  type DeliveryFailure,
-  newAlertState,
-} from './alert-tracker.ts';
+import type { Alert } from './alert.ts';
+import { AlertTracker, type Delivery, type DeliveryFailure, newAlertState } from './alert-tracker.ts';
 import { keyOf, type Receiver } from './receiver.ts';
 
 const DELIVERIES_MAX = 200;

@@ -1,6 +1,6 @@
 // Builds the sample alerts that the command `roundel alerts test` sends, so that operators can check their webhooks.
 import { formatOf } from '../formats/alert-formats.ts';
-import type { Alert } from './alert-tracker.ts';
+import type { Alert } from './alert.ts';
 import type { Receiver } from './receiver.ts';
 
 /** PagerDuty also gets the resolution, or the test would leave an incident open. */

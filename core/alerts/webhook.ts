@@ -5,8 +5,9 @@ import { hexOf } from '../bytes/hex.ts';
 import { formatOf } from '../formats/alert-formats.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
 import { VERSION } from '../version.ts';
+import type { Alert } from './alert.ts';
 import { alertBody } from './alert-body.ts';
-import type { Alert, DeliveryFailure } from './alert-tracker.ts';
+import type { DeliveryFailure } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;

@@ -51,8 +51,15 @@ const pastProblemSchema = z.object({
   failedRequests: z.int().nullable().describe('Null if they are not counted for this kind.'),
   change: changeSchema.nullable(),
   related: z
-    .array(z.object({ kind: z.string(), subject: z.string(), what: z.string() }))
-    .describe('Up to ten other problems of the same outage.'),
+    .array(
+      z.object({
+        kind: z.string(),
+        subject: z.string(),
+        what: z.string(),
+        failedRequests: z.int().nullable().optional(),
+      }),
+    )
+    .describe('Up to ten other problems of its pool that began and ended with it.'),
 });
 
 export const statusSchema = z

@@ -551,6 +551,12 @@ export const CATALOGUE = {
   },
   'backup-stopped': { severity: 'info', when: '`backup` was removed from the configuration' },
 
+  'server-started': {
+    severity: 'info',
+    when: 'the server has started, `detail.durationMs` after it was stopped',
+    message: ({ durationMs }: With<'durationMs'>) => `the server was down for ${formatDuration(durationMs)}`,
+    isFromHost: true,
+  },
   'process-crashed': {
     severity: 'error',
     when: 'a process exited',
@@ -570,7 +576,7 @@ export const CATALOGUE = {
     severity: 'warning',
     when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s',
     message: ({ subject, lagMs }: With<'lagMs'>) =>
-      `${plain(subject)} was overloaded, and took ${lagMs} ms to accept a request`,
+      `${plain(subject)} was overloaded: it lacked CPU time for 8 s or more, so each step of a request waited ${lagMs} ms`,
     isFromHost: true,
     incident: {
       todo: () =>
@@ -587,7 +593,7 @@ export const CATALOGUE = {
   },
   'disk-full': {
     severity: 'error',
-    when: 'the [disk](reference/operations.md#full-disk) of the `state` or the `access-log` is full',
+    when: 'the [disk](reference/operations.md#full-disk) of the `state` or the `access-log` is full, or keys are refused for lack of space',
     message: (event: With<'path'>) => `${diskOf(event)} is full`,
     resolvedBy: 'disk-recovered',
     isFromHost: true,
@@ -715,7 +721,12 @@ export const CATALOGUE = {
   'high-error-ratio': found(
     'site',
     'error',
-    'more than 5 % of requests [fail](monitoring.md#failing-and-slow-requests)',
+    "more than 5 % of the site's or a pool's requests [fail](monitoring.md#failing-and-slow-requests)",
+  ),
+  'pool-failing': found(
+    'site',
+    'error',
+    "most requests to the pool's backends fail, even if visitors get stale pages",
   ),
   'url-failing': found('site', 'warning', 'a URL or route keeps failing'),
   'requests-unrouted': found('site', 'error', 'no request matches a route, after a configuration change'),
@@ -731,7 +742,6 @@ export const CATALOGUE = {
   ),
   'backend-down': {
     ...found('site', 'warning', 'passive health checks count the backend as down'),
-    isOptIn: true,
     isSymptom: true,
   },
   'backend-slow': { ...found('site', 'warning', 'the backend is far slower than its peers'), isOptIn: true },

@@ -102,9 +102,12 @@ function addIncidents(
   text: Exposition,
   { counted, isDiskFull }: Pick<MetricsInputs, 'counted' | 'isDiskFull'>,
 ): void {
-  text.add('roundel_disk_full', 'gauge', '1: the disk of the state directory or the access log is full.', [
-    [{}, Number(isDiskFull)],
-  ]);
+  text.add(
+    'roundel_disk_full',
+    'gauge',
+    '1: the disk of the state directory or the access log is full, or keys are refused for lack of space.',
+    [[{}, Number(isDiskFull)]],
+  );
   text.add(
     'roundel_telemetry_up',
     'gauge',

@@ -43,6 +43,14 @@ export interface UrlCounts extends Counts {
   collapsedMs?: number;
   /** When the first request failed, and how many had succeeded before. It is not merged. */
   onset?: readonly [at: number, earlier: number];
+  /** What clients did not see: revalidations in the background, and failures that got a stale response. Not merged either. */
+  unseen?: Pick<Counts, 'requests' | 'failed' | 'lastFailedAt'>;
+}
+
+export interface Revalidation {
+  readonly at: number;
+  readonly isBackground: boolean;
+  readonly isFailed: boolean;
 }
 
 const WAITS = ['bodyMs', 'collapsedMs'] as const;
@@ -189,6 +197,18 @@ export class TrafficSummary {
     append(this.#failures, [line]);
   }
 
+  addRevalidation(route: string, url: string, { at, isBackground, isFailed }: Revalidation): void {
+    for (const counts of this.#urlAndEndpoint(route, url)) {
+      const { requests = 0, failed = 0, lastFailedAt = 0 } = counts.unseen ?? {};
+      if (isFailed) counts.onset ??= [at, counts.requests + requests];
+      counts.unseen = {
+        requests: requests + Number(isBackground),
+        failed: failed + Number(isFailed),
+        lastFailedAt: isFailed ? at : lastFailedAt,
+      };
+    }
+  }
+
   addRefusal(line: RequestLine): void {
     append(this.#refusals, [line]);
   }
@@ -228,8 +248,12 @@ export class TrafficSummary {
       .slice(0, limit);
   }
 
-  /** Has only the URLs that lead a ranking. It shares objects with this summary. */
-  data(): SummaryData {
+  /** Has only the URLs that lead a ranking or are watched. It shares objects with this summary. */
+  data(watched: readonly string[] = []): SummaryData {
+    const others = [
+      ...this.top(({ unseen }) => unseen?.failed ?? 0, RANKED_MAX),
+      ...this.urls.filter(({ endpoint, url }) => watched.includes(endpoint ?? url)),
+    ];
     const rounded = (weight: number) => Math.round(weight * 100) / 100;
     return {
       routes: this.routes.map((one) => ({
@@ -237,7 +261,7 @@ export class TrafficSummary {
         durations: [...one.durations].map(([bucket, weight]) => [bucket, rounded(weight)]),
       })),
       backends: this.backends,
-      urls: this.#leaders(RANKED_MAX),
+      urls: [...new Set([...this.#leaders(RANKED_MAX), ...others])],
       failures: [...this.#failures],
       refusals: [...this.#refusals],
     };

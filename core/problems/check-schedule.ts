@@ -2,10 +2,11 @@
 // open. A healthy or idle site pays for none.
 import type { Check } from '../events/catalogue.ts';
 import { definitionOf, type EventRecord, type EventType } from '../events/event.ts';
-import { keepFailing } from './failing-urls.ts';
+import { dueAt, TRAIL_MS } from './alert-rules.ts';
+import { failingPools } from './failing-pools.ts';
+import { hasRun, keepFailing } from './failing-urls.ts';
 import { COUNTED_MIN, type FailureRun, isBeyondChance, isGrowing, NOT_FOUND_MIN } from './failure-runs.ts';
-import { dueAt } from './outages.ts';
-import { isFoundByCheck, type ProblemRecord } from './problem.ts';
+import { isFoundByCheck, isOfRequests, type ProblemRecord } from './problem.ts';
 import { changeBefore, type ProblemLog } from './problem-log.ts';
 
 export const CHECKS: readonly Check[] = ['site', 'storage'];
@@ -37,18 +38,24 @@ const SIGNS: Readonly<Record<Check, readonly EventType[]>> = {
 export const checksAfter = (events: readonly EventRecord[], { open }: ProblemLog): Check[] =>
   CHECKS.filter(
     (check) =>
-      watchedBy(check, open).length > 0 ||
+      watchedBy(check, open).some(({ type }) => !isOfRequests(type)) ||
       events.some(({ type }) => SIGNS[check].some((sign) => sign === type)),
   );
 
+/** Whether requests fail, or those of an open problem have recovered. */
 export function hasSuspectRun(runs: readonly FailureRun[], log: ProblemLog, nowMs: number): boolean {
   const isSuspect = (run: FailureRun): boolean => {
-    if (!isGrowing(run, nowMs) || run.failed < COUNTED_MIN) return false;
+    if (run.failed < COUNTED_MIN) return false;
     if (run.scope === 'not-found') return run.failed >= NOT_FOUND_MIN && run.after.requests === 0;
     if (run.scope === 'unrouted') return changeBefore(log, run.since) !== undefined;
     return run.scope === 'site' || (run.scope === 'attempts' && isBeyondChance(run));
   };
-  return runs.some(isSuspect) || keepFailing(runs, nowMs).length > 0;
+  const growing = runs.filter((run) => isGrowing(run, nowMs));
+  return (
+    growing.some(isSuspect) ||
+    keepFailing(growing, nowMs).length + failingPools(growing, nowMs).length > 0 ||
+    watchedBy('site', log.open).some((one) => isOfRequests(one.type) && !hasRun(one, runs))
+  );
 }
 
 const watchedBy = (check: Check, open: readonly ProblemRecord[]): ProblemRecord[] =>
@@ -63,8 +70,11 @@ export function nextCheckAt(
   activeAt: number,
   nowMs: number,
 ): number | null {
-  const watched = watchedBy(check, open);
+  // Only another request can change a problem whose requests have stopped, and that is a sign.
+  const watched = watchedBy(check, open).filter(
+    ({ type, lastAt }) => !isOfRequests(type) || nowMs - lastAt < TRAIL_MS,
+  );
   if (watched.length === 0 || nowMs - activeAt > IDLE_AFTER_MS) return null;
-  const dues = watched.flatMap((one) => dueAt(one, open, nowMs) ?? []).filter((at) => nowMs - at < WATCH_MS);
+  const dues = watched.flatMap((one) => dueAt(one) ?? []).filter((at) => nowMs - at < WATCH_MS);
   return Math.min(nowMs + EVERY_MS, ...dues.map((at) => Math.max(at, nowMs + WATCHING_EVERY_MS)));
 }

@@ -4,10 +4,18 @@ import type { PastProblem } from '../api/status.ts';
 import { definitionOf } from '../events/event.ts';
 import { sentence } from '../text/sentences.ts';
 import { isFuture } from '../time/clock-steps.ts';
+import {
+  groupOf,
+  isTrivial,
+  LASTING_MS,
+  leadersFirst,
+  OUTAGE_RANK,
+  rankOf,
+  TRAIL_MS,
+} from './alert-rules.ts';
 import { UNRECOVERED_MS } from './failing-urls.ts';
-import { covers, isTrivial, leadersFirst, TRAIL_MS } from './outages.ts';
 import { worstOf } from './past-problems.ts';
-import { isActive, isOfRequests, type ProblemRecord, severityOf } from './problem.ts';
+import { isActive, isOfRequests, isSame, type ProblemRecord, severityOf } from './problem.ts';
 
 export const HISTORY_MS = 86_400_000;
 const ENTRIES_MAX = 50;
@@ -19,18 +27,19 @@ export function isRecorded(type: string): boolean {
   return !isOptIn || check !== undefined || incident?.isOfKeys === true;
 }
 
-/** Failures stay open until a request succeeds, but the status shows them for only a few minutes. */
+/** Failures stay open until a request succeeds, but the status shows a mere burst for only a few minutes. */
 export const isPast = (problem: ProblemRecord, nowMs: number): boolean =>
-  !isActive(problem, nowMs) || (isOfRequests(problem.type) && nowMs - problem.lastAt > UNRECOVERED_MS);
+  !isActive(problem, nowMs) ||
+  (isOfRequests(problem.type) &&
+    problem.lastAt - problem.turnSince < LASTING_MS &&
+    nowMs - problem.lastAt > UNRECOVERED_MS);
 
 /** O(ended²). */
 export function historyOf(ended: readonly ProblemRecord[], nowMs: number): PastProblem[] {
   const outages = new Map<ProblemRecord, ProblemRecord[]>();
   for (const problem of leadersFirst(ended)) {
     if (nowMs - problem.lastAt > HISTORY_MS || isFuture(problem.since, nowMs)) continue;
-    const related = [...outages].find(
-      ([leader]) => isDuring(problem, leader) && covers(leader, problem),
-    )?.[1];
+    const related = [...outages].find(([leader]) => coincides(problem, leader))?.[1];
     if (related) related.push(problem);
     else if (!isTrivial(problem)) outages.set(problem, []);
   }
@@ -40,11 +49,15 @@ export function historyOf(ended: readonly ProblemRecord[], nowMs: number): PastP
   );
 }
 
-/** A problem that lasted far longer gets an entry of its own. */
-const isDuring = (problem: ProblemRecord, leader: ProblemRecord): boolean =>
+/** A problem of another pool, or with another start or end, gets an entry of its own. */
+const coincides = (problem: ProblemRecord, leader: ProblemRecord): boolean =>
+  groupOf(problem) !== null &&
+  groupOf(problem) === groupOf(leader) &&
+  !isSame(problem, leader) &&
+  (problem.type !== 'url-failing' || rankOf(leader) === OUTAGE_RANK) &&
   problem.lastAt >= leader.since &&
-  problem.since >= leader.since - TRAIL_MS &&
-  problem.lastAt <= leader.lastAt + TRAIL_MS;
+  Math.abs(problem.since - leader.since) <= TRAIL_MS &&
+  Math.abs(problem.lastAt - leader.lastAt) <= TRAIL_MS;
 
 function entryOf(leader: ProblemRecord, related: readonly ProblemRecord[]): PastProblem {
   const { type, subject, what, since, lastAt, returns, change = null } = leader;
@@ -62,6 +75,11 @@ function entryOf(leader: ProblemRecord, related: readonly ProblemRecord[]): Past
     change,
     related: related
       .slice(0, RELATED_MAX)
-      .map((one) => ({ kind: one.type, subject: one.subject, what: sentence(one.what) })),
+      .map((one) => ({
+        kind: one.type,
+        subject: one.subject,
+        what: sentence(one.what),
+        failedRequests: one.failed ?? null,
+      })),
   };
 }

@@ -19,3 +19,22 @@ export const costsOf = ({ times, failedRequests }: PastProblem): string[] => [
   ...(times > 1 ? [`${times} times`] : []),
   ...(failedRequests === null ? [] : [counted(failedRequests, 'failed request')]),
 ];
+
+const PAST = {
+  is: 'was',
+  are: 'were',
+  has: 'had',
+  does: 'did',
+  cannot: 'could not',
+  get: 'got',
+  gets: 'got',
+  fail: 'failed',
+  fails: 'failed',
+  answers: 'answered',
+  rejects: 'rejected',
+};
+const PRESENT = new RegExp(`(?<= )(${Object.keys(PAST).join('|')})(?= )`, 'g');
+
+/** A record keeps the sentence with which its problem was reported. */
+export const inPastTense = (what: string): string =>
+  what.replace(PRESENT, (verb) => PAST[verb as keyof typeof PAST]);

@@ -9,7 +9,15 @@ import {
   resolvingTypesOf,
 } from '../events/event.ts';
 import { isFuture } from '../time/clock-steps.ts';
-import { type Finding, isActive, isSame, onlyRepeats, type ProblemRecord, REPEAT_MS } from './problem.ts';
+import {
+  type Finding,
+  isActive,
+  isOfRequests,
+  isSame,
+  onlyRepeats,
+  type ProblemRecord,
+  REPEAT_MS,
+} from './problem.ts';
 
 export interface ProblemLog {
   readonly open: readonly ProblemRecord[];
@@ -49,7 +57,7 @@ export const EMPTY_LOG: ProblemLog = { open: [], closed: [], changes: [] };
 /** A problem that has not flapped is closed this long after its end. */
 const QUIET_MS = 20_000;
 /** A problem that comes back within this time flaps. */
-const FLAPS_WITHIN_MS = 900_000;
+export const FLAPS_WITHIN_MS = 900_000;
 /** A configuration change counts as coming just before a problem for this long. */
 const CHANGE_BEFORE_MS = 600_000;
 /** Failures are dated to the start of their second. */
@@ -90,10 +98,10 @@ export const changeBefore = (
  * receivers. Returns the same log if there are none.
  */
 export function adjustedToClock(log: ProblemLog, nowMs: number): ProblemLog {
-  const isAhead = ({ lastAt, overAt, quietMs, coveredUntil = 0 }: ProblemRecord) =>
-    isFuture(Math.max(lastAt, coveredUntil, (overAt ?? 0) - Math.max(quietMs, REPEAT_MS)), nowMs);
+  const isAhead = ({ lastAt, overAt, quietMs, dueAgainAt = 0 }: ProblemRecord) =>
+    isFuture(Math.max(lastAt, dueAgainAt - REPEAT_MS, (overAt ?? 0) - Math.max(quietMs, REPEAT_MS)), nowMs);
   if (!log.open.some(isAhead)) return log;
-  const adjusted = ({ lastingAt: _, coveredUntil: __, ...one }: ProblemRecord): ProblemRecord => ({
+  const adjusted = ({ lastingAt: _, dueAgainAt: __, ...one }: ProblemRecord): ProblemRecord => ({
     ...one,
     lastAt: Math.min(one.lastAt, nowMs),
     turnSince: Math.min(one.turnSince, nowMs),
@@ -178,7 +186,7 @@ function opened(log: ProblemLog, finding: Finding): ProblemRecord {
 
 function continued(known: ProblemRecord, finding: Finding, isEvent: boolean): ProblemRecord {
   const isLater = finding.since > known.lastAt;
-  const hasReturned = isLater && !isActive(known, finding.since);
+  const hasReturned = isLater && ((!isEvent && isOfRequests(known.type)) || !isActive(known, finding.since));
   const quietMs = hasReturned
     ? Math.max(known.quietMs, quietAfter(finding.since - known.lastAt))
     : known.quietMs;

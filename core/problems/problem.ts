@@ -20,6 +20,8 @@ export interface Finding extends Named {
   readonly lastingAt?: number | undefined;
   /** Requests that have failed since `since`, if they are known. */
   readonly failed?: number | undefined;
+  /** The mean time between its first failures. */
+  readonly gapMs?: number;
   /** The pools whose requests fail. */
   readonly pools?: readonly string[] | undefined;
   /** The event that explains most of the failures. Its type and subject name the alert. */
@@ -41,10 +43,18 @@ export interface ProblemRecord extends Finding {
   /** The part of `failed` that came before the latest finding's start. */
   readonly failedBefore?: number;
   readonly change?: ConfigChange | undefined;
-  /** Its alert to the receivers that list no event types, and the pools that had failed by then. */
-  readonly announced?: Named & Pick<Finding, 'pools'>;
-  /** Until when another problem's alert has stood for it. */
-  readonly coveredUntil?: number;
+  /** The alert that it leads, for the receivers that list no event types, and when that last named a new problem. */
+  readonly announced?: Named | undefined;
+  readonly sentAt?: number;
+  /** It has joined an alert, and waits until then to be named in an update. */
+  readonly heldUntil?: number | undefined;
+  readonly closedAt?: number;
+  /** Its alert stays open for other problems, after an update has reported its end. */
+  readonly isEndSent?: boolean;
+  /** Another problem's alert that it belongs to. */
+  readonly joined?: Pick<Named, 'type' | 'subject'> | undefined;
+  /** That alert has ended, so it gets another if it lasts until then. */
+  readonly dueAgainAt?: number;
   /** Receivers to which an edge has delivered its beginning. */
   readonly deliveredTo?: readonly string[];
 }
@@ -62,7 +72,8 @@ export const onlyRepeats = (type: string): boolean =>
 export const isFoundByCheck = (type: string): boolean =>
   definitionOf(type).check !== undefined && resolvingTypesOf(type).length === 0;
 
-export const isOfRequests = (type: string): boolean => type === 'high-error-ratio' || type === 'url-failing';
+export const isOfRequests = (type: string): boolean =>
+  ['high-error-ratio', 'pool-failing', 'url-failing'].includes(type);
 
 export const isActive = ({ type, overAt, lastAt }: ProblemRecord, nowMs: number): boolean =>
   overAt === null || (onlyRepeats(type) && nowMs - lastAt < REPEAT_MS);

@@ -1,31 +1,38 @@
 // The status check for traffic: summarizes the requests of the last minute, and reports if too many of them failed or
-// matched no route, or if one URL or route keeps failing.
+// matched no route, or if one pool, route or URL keeps failing.
 
 import type { Status } from '../api/status.ts';
 import { detailOf, messageOf } from '../events/event.ts';
-import { FAILING_SHOWN, keepFailing, nameOf, subjectOf, urlRuns } from '../problems/failing-urls.ts';
+import { TOGETHER_MS } from '../problems/alert-rules.ts';
+import { failingPools, isOfPool } from '../problems/failing-pools.ts';
+import { keepFailing, nameOf, urlRuns } from '../problems/failing-urls.ts';
 import {
   COUNTED_MIN,
   ERROR_RATIO_MAX,
   type FailureRun,
-  isBeyondChance,
+  isEstablished,
   isGrowing,
+  isOngoing,
   isUnrecovered,
   runOf,
   type Tally,
 } from '../problems/failure-runs.ts';
-import { LASTING_MS, TOGETHER_MS } from '../problems/outages.ts';
-import type { Finding } from '../problems/problem.ts';
 import { changeBefore } from '../problems/problem-log.ts';
 import { plain } from '../text/plain-text.ts';
 import { failedShare } from '../text/sentences.ts';
 import type { Commands } from './commands.ts';
+import {
+  configuredRuns,
+  poolProblems,
+  recordOf,
+  requestsOf,
+  routedPools,
+  urlProblems,
+} from './failing-parts.ts';
 import { FIGURES_S, perSecond } from './figures-window.ts';
 import { newestEvent, type Problem, type StatsSeen, type StatusInputs } from './status-inputs.ts';
 
 const WINDOW_S = 60;
-/** A partial outage has shorter streaks of failures by chance. */
-const WORSE_FROM = 10;
 
 /** A figure is null if there was no request to calculate it from. */
 type TrafficSummary = NonNullable<Status['traffic']>;
@@ -55,9 +62,9 @@ const summaryOf = (
 });
 
 export function checkTraffic(inputs: StatusInputs, commands: Commands): TrafficReport {
-  const { stats, pools, recorded, nowMs } = inputs;
+  const { stats, pools, nowMs } = inputs;
   if (stats.type === 'silent') return { problems: [], traffic: null };
-  const runs = recorded?.runs ?? [];
+  const runs = configuredRuns(inputs);
   const sum = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
   const { requests, unrouted } = sum;
   const traffic = summaryOf(stats.value, sum, requests / WINDOW_S);
@@ -65,37 +72,30 @@ export function checkTraffic(inputs: StatusInputs, commands: Commands): TrafficR
   const hasRoutes = pools.type === 'silent' || pools.value.config.routes.length > 0;
   const problems = hasRoutes ? withoutRoute({ requests, failed: unrouted }, inputs, commands) : [];
   const outage = outageOf(sum, runOf(runs, 'site'), nowMs);
-  if (outage !== null) {
-    const stages = [outage, ...runs.filter((run) => worsens(run, outage, nowMs))];
-    const shown = stages.find(({ scope }) => scope === 'total') ?? outage;
-    const errors = stages.map((run) => ({
-      ...highErrorRatio(run, 2 * sum.ofOrigins > sum.failed, inputs, commands),
-      isHidden: run !== shown,
-    }));
-    return { problems: [...errors, ...problems], traffic, sinceFailures: figuresOf(shown, shown.since) };
-  }
   const failing = keepFailing(runs, nowMs);
-  const warnings = failing.map((run, index) => ({
-    ...keepsFailing(run, inputs, commands),
-    isHidden: index >= FAILING_SHOWN,
-  }));
+  const ofSite = outage && highErrorRatio(outage, 2 * sum.ofOrigins > sum.failed, inputs, commands);
+  const ofParts = [
+    ...poolProblems(runs, outage, inputs, commands),
+    ...urlProblems(failing, outage && mainUrlOf(outage, runs), inputs, commands),
+  ];
+  if (outage && ofSite)
+    return {
+      problems: [ofSite, ...ofParts, ...problems],
+      traffic,
+      sinceFailures: figuresOf(outage, outage.since),
+    };
   const since = failing[0]?.since ?? 0;
   const isWithinFigures = nowMs - since < FIGURES_S * 1_000;
   const sinceFailures = isWithinFigures
     ? figuresOf(sumOf(stats.value, Math.floor(since / 1_000)), since)
     : undefined;
-  return { problems: [...warnings, ...problems], traffic, sinceFailures };
+  return { problems: [...ofParts, ...problems], traffic, sinceFailures };
 }
-
-/** A body may break off after its request was counted. */
-const requestsOf = ({ requests, failed }: Tally): number => Math.max(requests, failed);
 
 const figuresOf = (tally: Tally, since: number) => ({
   since,
   errorRatio: tally.failed / (requestsOf(tally) || 1),
 });
-
-const hasLasted = (run: FailureRun): boolean => run.lastAt - run.since >= LASTING_MS;
 
 /**
  * The site fails if too many of the last minute's requests did. A run shows it sooner after healthy traffic, and on a
@@ -108,22 +108,20 @@ function outageOf(
 ): FailureRun | null {
   const { requests, failed, firstFailedAt: since, lastFailedAt: lastAt } = minute;
   const isOverLimit = failed >= COUNTED_MIN && failed > ERROR_RATIO_MAX * requests;
-  if (run && run.failed >= COUNTED_MIN && isGrowing(run, nowMs))
-    return isOverLimit || (hasLasted(run) && isBeyondChance(run)) ? run : null;
+  if (run && run.failed >= COUNTED_MIN && isOngoing(run, nowMs))
+    return isOverLimit || isEstablished(run) ? run : null;
   const after = { requests: 0, failed: 0 };
   return isOverLimit ? { scope: 'site', subject: '', requests, failed, since, lastAt, after } : null;
 }
 
-const isOfPool = ({ scope, subject }: FailureRun): boolean => scope === 'origin' && !subject.includes('/');
+const isNewIn = (outage: FailureRun, { since }: FailureRun): boolean => since > outage.since - TOGETHER_MS;
 
-/** An outage that later spreads to another pool, or to every request, is a new problem. */
-const worsens = (run: FailureRun, outage: FailureRun, nowMs: number): boolean =>
-  (run.scope === 'total' || isOfPool(run)) &&
-  run.since > outage.since + TOGETHER_MS &&
-  run.failed >= WORSE_FROM &&
-  isGrowing(run, nowMs) &&
-  hasLasted(run) &&
-  isBeyondChance(run);
+/** A URL that began to fail before the outage has more failures than it has contributed, so it counts only if no other fails. */
+function mainUrlOf(outage: FailureRun, runs: readonly FailureRun[]): FailureRun | null {
+  const during = urlRuns(runs.filter(({ lastAt, isStale }) => lastAt >= outage.since && !isStale));
+  const worst = during.find((run) => isNewIn(outage, run) || during.length === 1);
+  return worst && 2 * worst.failed > outage.failed ? worst : null;
+}
 
 /** Backends are blamed only if a pool fails. A maintenance page, for example, has none. */
 function causeWithoutPool(runs: readonly FailureRun[]): string | undefined {
@@ -147,13 +145,11 @@ function highErrorRatio(
   const runs = (recorded?.runs ?? []).filter(({ lastAt }) => lastAt >= outage.since);
   const otherCause = shed ? messageOf(shed) : causeWithoutPool(runs);
   const ownCause = failureEvent ? plain(detailOf(failureEvent).detail) : otherCause;
-  // A URL that began to fail before the outage has more failures than it has contributed, so it is named only if no other fails.
-  const isNew = ({ since }: FailureRun) => since > outage.since - TOGETHER_MS;
-  const worst = urlRuns(runs).find((run, _, all) => isNew(run) || all.length === 1);
-  const share = worst && isNew(worst) && worst.failed >= outage.failed ? 'all' : 'most';
-  const ofUrl = worst && 2 * worst.failed > outage.failed ? `, ${share} for ${plain(nameOf(worst))}` : '';
-  const where = isOfPool(outage) ? `, in pool ${plain(outage.subject)}` : ofUrl;
-  const record = recordOf(outage, inputs);
+  const worst = mainUrlOf(outage, runs);
+  const share = worst && isNewIn(outage, worst) && worst.failed >= outage.failed ? 'all' : 'most';
+  const where = worst ? `, ${share} for ${plain(nameOf(worst))}` : '';
+  const routed = routedPools(inputs);
+  const failing = failingPools(runs, nowMs).map(({ name }) => name);
   return {
     kind: 'high-error-ratio',
     severity: 'error',
@@ -167,56 +163,11 @@ function highErrorRatio(
       : `Check the logs of your servers. Find the failing URLs and backends: ${commands.get('traffic')}`,
     event: (failureEvent ?? shed)?.id ?? null,
     record: {
-      ...record,
-      subject: subjectOf(outage),
-      pools: (isOfPool(outage) ? [outage] : runs.filter(isOfPool)).map(({ subject }) => subject),
-      // Visitors stay away from a site that is down, so only a success shows its end.
-      ...(isUnrecovered(outage) && { lastingAt: nowMs }),
+      ...recordOf(outage, inputs),
+      pools: routed.length > 1 ? failing : routed,
+      // Pools must not share an alert, so each of several is alerted for its own part of this sum.
+      ...(((routed.length > 1 && failing.length > 0) || !isGrowing(outage, nowMs)) && { lastingAt: 0 }),
     },
-  };
-}
-
-function keepsFailing(run: FailureRun, inputs: StatusInputs, commands: Commands): Problem {
-  const { subject: route, url, endpoint, failed, since } = run;
-  const where = `${url === undefined ? 'on route' : 'for'} ${plain(nameOf(run))}`;
-  const whatWith = (example: string) => `${failed} of ${requestsOf(run)} requests ${where}${example} failed`;
-  const { pools } = inputs;
-  const pool =
-    pools.type === 'known' ? pools.value.config.routes.find(({ id }) => id === route)?.pool : undefined;
-  return {
-    kind: 'url-failing',
-    severity: 'warning',
-    impact: 'failures',
-    subject: 'traffic',
-    since,
-    failedRequests: failed,
-    what: whatWith(endpoint && url ? `, such as ${plain(url)},` : ''),
-    todo: `List the failed requests with their backends and causes: ${commands.get('traffic')}`,
-    event: null,
-    // Alerts leave the deployment, so they get no example, whose id may be a token.
-    record: {
-      ...recordOf(run, inputs),
-      subject: subjectOf(run),
-      what: whatWith(''),
-      pools: pool ? [pool] : [],
-    },
-  };
-}
-
-function recordOf(run: FailureRun, { events }: StatusInputs): Partial<Finding> {
-  const own = (events.type === 'known' ? events.value : []).filter(
-    ({ type, subject, at }) =>
-      type === 'request-failed' && at >= run.since && (run.scope === 'site' || subject === run.subject),
-  );
-  const failed = own.reduce(
-    (sum, { detail: { requestIds } }) => sum + (Array.isArray(requestIds) ? requestIds.length : 1),
-    0,
-  );
-  const [event] = 2 * failed > run.failed ? own.toSorted((a, b) => b.at - a.at) : [];
-  return {
-    lastAt: run.lastAt,
-    lastingAt: isBeyondChance(run) ? run.lastAt : 0,
-    cause: event && { type: event.type, subject: event.subject, what: messageOf(event) ?? '' },
   };
 }
 
@@ -229,14 +180,19 @@ function withoutRoute(minute: Tally, { recorded, nowMs }: StatusInputs, commands
   // A scanner may be the only client of an idle site, so only a configuration change makes this worth an alert.
   const followsChange =
     run && recorded && isGrowing(run, nowMs) && changeBefore(recorded, run.since) !== undefined;
-  const isOutage = followsChange && hasLasted(run) && isUnrecovered(run);
+  const isOutage = followsChange && isEstablished(run) && isUnrecovered(run);
   const { requests, failed } = isOutage ? run : minute;
   if (failed < COUNTED_MIN || 2 * failed <= requests) return [];
+  // A later change may have mended it.
+  const isMended = isOutage && recorded.changes.some(({ at }) => at >= run.lastAt);
   const isAll = isOutage || failed >= requests;
   const which = isAll ? 'any request' : `${failed} of ${requests} requests`;
   const problem: Problem = {
     ...(isAll && { kind: 'requests-unrouted' }),
-    ...(isOutage && { failedRequests: failed, record: { lastAt: run.lastAt } }),
+    ...(isOutage && {
+      failedRequests: failed,
+      record: { lastAt: run.lastAt, lastingAt: isMended ? 0 : run.lastAt },
+    }),
     severity: isAll ? 'error' : 'warning',
     subject: 'config',
     since: isOutage ? run.since : null,

@@ -85,6 +85,8 @@ export interface Incidents {
 export interface Recorded extends Pick<ProblemLog, 'open' | 'changes'> {
   readonly runs: readonly FailureRun[];
   readonly history: readonly PastProblem[];
+  /** Those whose next alert is being retried. */
+  readonly failingWebhooks?: readonly { readonly host: string; readonly since: number }[];
 }
 
 export interface PurgeSeen {

@@ -1,7 +1,7 @@
 // Formats the status for a terminal: a headline, then each problem with its reason, its age and the next step.
 
 import type { ConfigChange, PastProblem } from '../api/status.ts';
-import { costsOf, worstOf } from '../problems/past-problems.ts';
+import { costsOf, inPastTense, worstOf } from '../problems/past-problems.ts';
 
 import { counted, plain, visible } from '../text/plain-text.ts';
 import { formatDuration } from '../text/sentences.ts';
@@ -50,12 +50,12 @@ function historyLines(history: readonly PastProblem[]): string[] {
     const began = `${new Date(since).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
     return [
       `  ${[began, `for ${formatDuration(endedAt - since)}`, ...costsOf(problem)].join(', ')}`,
-      `    ${visible(what)}`,
+      `    ${visible(inPastTense(what))}`,
       ...related
         .slice(0, 1)
         .map(
           (one) =>
-            `    with   ${visible(one.what)}${related.length > 1 ? ` (and ${related.length - 1} more)` : ''}`,
+            `    with   ${visible(inPastTense(one.what))}${related.length > 1 ? ` (and ${related.length - 1} more)` : ''}`,
         ),
       ...(change ? [`    after  ${changeText(change, since)}`] : []),
     ];

@@ -17,6 +17,8 @@ export interface NamedLine {
 
 export interface PlotProps {
   readonly name: string;
+  /** It follows the name while no cursor is over the chart. */
+  readonly note?: string;
   /** A link from the name to the view that has the details. */
   readonly to?: string;
   /** Epoch s, ascending. */
@@ -75,10 +77,11 @@ export function Plot(props: PlotProps) {
 
   const moment = at === null ? undefined : seconds[at];
   const shown = at === null ? now : (lines[0]?.points[at] ?? null);
+  const title = props.note && moment === undefined ? `${name} (${props.note})` : name;
   return (
     <section class={`plot ${isBad ? 'is-bad' : ''} ${props.class ?? ''}`}>
       <h2>
-        {to === undefined ? name : <a href={to}>{name}</a>}
+        {to === undefined ? title : <a href={to}>{title}</a>}
         {moment !== undefined && ` at ${clock.time(moment * 1_000)}`}
       </h2>
       <p class="value">{format(shown)}</p>

@@ -179,6 +179,8 @@ export interface FoundRequest {
 }
 
 export interface AppendReply {
+  /** URLs and endpoints that have failed. A batch has only the top URLs, and would omit their successes. */
+  readonly watchedUrls?: readonly string[];
   /** How often the isolate should report, in ms. More often while a user watches the figures. */
   readonly everyMs: number;
   /**

@@ -15,16 +15,20 @@ export interface AlertEnv {
 }
 
 /** Some services have the credential in the host name, so nothing of a secret URL is shown. */
-const hostOf = ({ url }: Receiver): string => (typeof url === 'string' ? new URL(url).host : labelOf(url));
+export const hostOf = ({ url }: Receiver): string =>
+  typeof url === 'string' ? new URL(url).host : labelOf(url);
 
 export async function sendDueAlerts(
   tracker: AlertTracker,
   env: AlertEnv,
   record: (events: readonly NewEvent[]) => void,
+  siteOf: (pool: string) => string | undefined,
 ): Promise<void> {
   for (let due = tracker.due(Date.now()); due.length > 0; due = tracker.due(Date.now())) {
     const sending = due.map(async ({ receiver, alert }) => {
-      const posted = await postAlert(receiver, alert, env);
+      const site =
+        alert.pool && (siteOf(alert.pool) ?? (receiver.deployment && `roundel-${receiver.deployment}`));
+      const posted = await postAlert(receiver, { ...alert, site }, env);
       const at = Date.now();
       if (posted.isDelivered) return tracker.recordSent({ ...receiver, format: posted.format }, alert, at);
       const outcome = tracker.recordFailure(receiver, alert, at, posted);

@@ -1,7 +1,7 @@
 // Posts one alert to one receiver's webhook, signed if ROUNDEL_ALERT_SECRET is set, and masks secrets in the response.
 // alert-sender.ts does the retries.
 
-import type { Alert } from '../../core/alerts/alert-tracker.ts';
+import type { Alert } from '../../core/alerts/alert.ts';
 import { type Receiver, type ResolvedReceiver, resolveReceiver } from '../../core/alerts/receiver.ts';
 import {
   type DeliveryOutcome,

@@ -7,11 +7,14 @@ import {
   parseAlertState,
 } from '../../core/alerts/alert-tracker.ts';
 import { receiversOf } from '../../core/alerts/receiver.ts';
+import { siteNameOf } from '../../core/alerts/site-name.ts';
 import { isStillDown } from '../../core/alerts/still-down.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
 import type { Check } from '../../core/events/catalogue.ts';
 import type { EventRecord } from '../../core/events/event.ts';
 import { isDown, type PassiveHealth } from '../../core/metrics/passive-health.ts';
+import type { UrlCounts } from '../../core/metrics/traffic-summary.ts';
+import { poolOf } from '../../core/problems/alert-rules.ts';
 import {
   CHECKS,
   checksAfter,
@@ -26,7 +29,7 @@ import { hashKey } from '../../core/sharding/key-hash.ts';
 import type { Recorded } from '../../core/status/status-inputs.ts';
 import { isFuture } from '../../core/time/clock-steps.ts';
 import { isAlarmLost } from '../../core/time/lost-alarm.ts';
-import { type AlertEnv, sendDueAlerts } from './alert-sender.ts';
+import { type AlertEnv, hostOf, sendDueAlerts } from './alert-sender.ts';
 import { HistoryStore } from './history-store.ts';
 import type { ChecksEnv, OwnInputs } from './run-checks.ts';
 
@@ -37,6 +40,7 @@ export interface WatcherParts {
   readonly runs: (nowMs: number) => readonly FailureRun[];
   /** By "POOL/BACKEND". */
   readonly passiveHealth: (nowMs: number) => readonly (readonly [string, PassiveHealth])[];
+  readonly recentUrls: () => readonly UrlCounts[];
   readonly figures: (nowMs: number) => Pick<OwnInputs, 'stats' | 'events' | 'incidents'>;
 }
 
@@ -67,6 +71,8 @@ export class ProblemWatcher {
   readonly #history: HistoryStore;
   readonly #bindings: number;
   #wakesAt: number | null = null;
+  /** As of the last check. Alerts take the names of their sites from them. */
+  #routes: Config['routes'] | null = null;
   #savedAt = 0;
   #comparedAt = 0;
 
@@ -97,6 +103,9 @@ export class ProblemWatcher {
       changes,
       runs: this.#parts.runs(nowMs),
       history: historyOf([...this.#history.read(), ...quiet], nowMs),
+      failingWebhooks: this.#tracker
+        .failingReceivers()
+        .map(({ receiver, since }) => ({ host: hostOf(receiver), since })),
     };
   }
 
@@ -163,8 +172,12 @@ export class ProblemWatcher {
     );
     const isDue = (at: number | null) => at !== null && at <= startedAt;
     const mayPersist = down.size > 0 && tracker.state.open.some(({ overAt }) => isDue(overAt));
-    const needsCheck = tracker.state.isOutdated || mayPersist || isDue(due.site) || isDue(due.storage);
+    const { receivers, open, closing } = tracker.state;
+    const lacksRoutes = this.#routes === null && receivers.length > 0 && [...open, ...closing].some(poolOf);
+    const needsCheck =
+      tracker.state.isOutdated || lacksRoutes || mayPersist || isDue(due.site) || isDue(due.storage);
     const config = needsCheck ? await this.#check(isDue(due.storage)) : null;
+    this.#routes = config?.routes ?? this.#routes;
     const nowMs = Date.now();
     const ended = tracker.announce(nowMs, (problem) => config !== null && isStillDown(problem, config, down));
     this.#history.add(
@@ -181,7 +194,9 @@ export class ProblemWatcher {
     if (tracker.state.isOutdated) this.#ask('site', nowMs);
     // The log is stored with its events, so that a restart during a slow delivery repeats none of them.
     if (tracker.due(nowMs).length > 0) this.#save();
-    await sendDueAlerts(tracker, this.#parts.env, this.#parts.storeEvents);
+    await sendDueAlerts(tracker, this.#parts.env, this.#parts.storeEvents, (pool) =>
+      siteNameOf(pool, this.#routes ?? [], this.#parts.recentUrls),
+    );
     this.#saveAndSchedule(Date.now());
   }
 

@@ -10,6 +10,8 @@ import {
 import type { CounterKey, TelemetryBatch } from '../interfaces/telemetry.ts';
 import { failuresOf } from './backend-tens.ts';
 
+const NOTHING_UNSEEN = { requests: 0, failed: 0, lastFailedAt: 0 };
+
 export class RunStore {
   readonly #stored: () => string;
   #runs: readonly FailureRun[] | null = null;
@@ -69,7 +71,6 @@ function samplesOf(batches: readonly TelemetryBatch[]): Iterable<Sample> {
     ...counts: [number, number, number]
   ) => {
     count('site', '', ...counts);
-    count('total', 'all-traffic', ...counts);
     if (route !== '') count('route', route, ...counts);
     if (pool !== '') count('origin', pool, ...counts);
     if (backend !== '') count('origin', `${pool}/${backend}`, ...counts);
@@ -83,28 +84,41 @@ function samplesOf(batches: readonly TelemetryBatch[]): Iterable<Sample> {
       if (backend !== '') count('not-found', `${pool}/${backend}`, second, one.count, notFound);
     }
     for (const one of truncated) countServed(one, one.second, 0, one.count);
-    for (const one of attempts)
-      count('attempts', `${one.pool}/${one.backend}`, 10 * one.ten, one.count, failuresOf(one));
+    for (const one of attempts) {
+      const { pool, backend, ten, kind, outcome } = one;
+      count('attempts', `${pool}/${backend}`, 10 * ten, one.count, failuresOf(one));
+      // A retry takes the place of the attempt that failed before it.
+      const failed = failuresOf(one) - (kind === 'retry' ? one.count : 0);
+      for (const scope of ['fetches', 'most-fetches'] as const)
+        count(scope, pool, 10 * ten, failed + (outcome === 'answered' ? one.count : 0), failed);
+    }
   }
-  return samples.values();
+  // That attempt may belong to another pool or interval.
+  return [...samples.values()].map((one) =>
+    one.failed < 0 ? { ...one, requests: one.requests - one.failed, failed: 0 } : one,
+  );
 }
 
 function urlSamplesOf(batches: readonly TelemetryBatch[], nowMs: number): Sample[] {
   return batches
     .flatMap(({ traffic }) => traffic?.urls ?? [])
-    .map(({ route, url, endpoint, requests, failed, lastFailedAt, onset }) => {
-      const lastAt = failed > 0 ? lastFailedAt : nowMs;
+    .flatMap(({ route, url, endpoint, onset, unseen = NOTHING_UNSEEN, ...seen }): Sample[] => {
+      const failed = seen.failed + unseen.failed;
+      const lastAt = failed > 0 ? Math.max(seen.lastFailedAt, unseen.lastFailedAt) : nowMs;
       const [since, earlier] = onset ?? [lastAt, 0];
-      return {
-        scope: 'url',
+      const requests = seen.requests + unseen.requests - earlier;
+      if (requests + failed === 0) return [];
+      const sample = {
         subject: route,
         url,
-        endpoint,
         since,
         lastAt,
-        requests: requests - earlier,
+        requests,
         failed,
         earlier,
+        ...(unseen.failed > 0 && { isStale: true }),
       };
+      const ofUrl: Sample = { ...sample, scope: 'url', endpoint };
+      return endpoint === undefined ? [{ ...sample, scope: 'pages' }, ofUrl] : [ofUrl];
     });
 }

@@ -3,6 +3,7 @@
 
 import { join } from 'node:path';
 import { BACKUP_FILE } from '../../core/backup/backup-files.ts';
+import { Refusals } from '../../core/disk/refusals.ts';
 import { replicaBytesMax } from '../../core/disk/reserve.ts';
 import {
   isSameDisk,
@@ -27,8 +28,12 @@ const EMPTIED_BYTES_MIN = 1024 * 1024;
 const SLACK_BYTES = 1024 * 1024;
 const GROUPS_TTL_MS = 60_000;
 
+const isOfCache = (file: string, groups: readonly StoredGroup[]): boolean =>
+  groups.some(({ isCache, files }) => isCache && files.includes(file));
+
 export class DiskKeeper {
   readonly disk: UsableDisk;
+  readonly refusals = new Refusals();
   readonly #state: StateFolder;
   readonly #notify: (line: string) => void;
   #edge: { readonly cache: CacheFiles; readonly slices: ServedEdge['slices'] } | null = null;
@@ -63,12 +68,12 @@ export class DiskKeeper {
   }
 
   /** The size to which a replica's database may grow. `wanted` is the size that its next write needs. */
-  async allowance(objectId: string, replicas: number, wanted: number): Promise<number> {
-    const file = join(this.#state.objectsFolder, fileOfId('ShardReplica', objectId));
+  async allowance(objectId: string, replicas: number, wanted: number, usedBytes: number): Promise<number> {
+    const file = this.#fileOf(objectId);
     if (!this.#seenFiles.has(file)) this.#groupsExpireAt = 0;
     this.#seenFiles.add(file);
     const groups = await this.#knownGroups();
-    const isCache = groups.some((group) => group.isCache && group.files.includes(file));
+    const isCache = isOfCache(file, groups);
     const ofKind = groups.filter((group) => group.isCache === isCache).flatMap(({ files }) => files);
     const fileBytes = sizeOf(file);
     const fits = !isCache && wanted > fileBytes && (await this.makeRoom(replicas * (wanted - fileBytes)));
@@ -82,7 +87,19 @@ export class DiskKeeper {
     const granted = fits ? wanted + SLACK_BYTES / replicas : 0;
     const spare = await this.disk.spareBytes();
     if (isCache) await keepBallast(this.#state.path, spare);
-    return Math.max(replicaBytesMax(spare, replica), granted);
+    const bytesMax = Math.max(replicaBytesMax(spare, replica), granted);
+    if (!isCache) this.refusals.recordRoom(objectId, bytesMax - usedBytes);
+    return bytesMax;
+  }
+
+  /** A response that is not cached is no loss. */
+  async recordRefusal(objectId: string): Promise<void> {
+    if (!isOfCache(this.#fileOf(objectId), await this.#knownGroups()))
+      this.refusals.record(objectId, performance.now());
+  }
+
+  #fileOf(objectId: string): string {
+    return join(this.#state.objectsFolder, fileOfId('ShardReplica', objectId));
   }
 
   /** Whether these bytes can be written to the folder without touching the reserve of the state's disk. */

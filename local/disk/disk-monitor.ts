@@ -1,5 +1,5 @@
 // Checks the state's disk every second. It reports as events a disk that is down to its reserve even without the
-// cache, one that is full, and a state that may not be written.
+// cache, one that is full or on which keys are refused, and a state that may not be written.
 import { diskSpaceOf, spareBytes } from '../../core/disk/reserve.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { isDiskFull, lacksRoomToStart, type MeasuredDisk, tryWriting } from '../support/measure-disk.ts';
@@ -25,9 +25,12 @@ export interface MonitorOptions {
 /** Runs until the process exits. The first good check is posted too: it closes what an earlier run left open. */
 export async function monitorDisk({ state, keeper, events, notify, wait }: MonitorOptions): Promise<never> {
   const { path } = state;
-  let [wasFull, wasLow, wasUnwritable]: (boolean | undefined)[] = [];
+  let [wasFull, wasAlerted, wasLow, wasUnwritable]: (boolean | undefined)[] = [];
   const alert = new FullDiskAlert(path, events);
-  if (await alert.resume()) wasFull = true;
+  if (await alert.resume()) {
+    [wasFull, wasAlerted] = [true, true];
+    keeper.refusals.resume();
+  }
   for (let round = 0; ; round++, await wait()) {
     if (round % PERMISSION_ROUNDS === 0 || wasUnwritable) {
       const found = await findUnwritable(state);
@@ -45,19 +48,20 @@ export async function monitorDisk({ state, keeper, events, notify, wait }: Monit
     const isFull: boolean = wasFull
       ? await lacksRoomToStart(path)
       : isDiskFull(await tryWriting(path, PROBE_BYTES));
-    if (isFull && !wasFull) {
+    if (isFull && !wasFull)
       notify(`no space left for the state directory ${path}; writes fail until some is freed`);
-      await alert.begin(freeBytes);
-    }
-    if (!isFull && wasFull !== false) await alert.end();
     wasFull = isFull;
+    if (!isFull) {
+      const limit: number = wasLow ? LOW.until : LOW.from;
+      const isLow: boolean =
+        isBelow(disk, limit) && isBelow(await keeper.measureWithoutCache().catch(() => disk), limit);
+      if (isLow !== wasLow) events.post(isLow ? 'disk-low' : 'disk-low-ended', 'state', { path, freeBytes });
+      wasLow = isLow;
+    }
+    const isAlerted = isFull || keeper.refusals.check(wasLow === true, performance.now());
+    if (isAlerted !== wasAlerted) await (isAlerted ? alert.begin(freeBytes) : alert.end());
+    wasAlerted = isAlerted;
     if (!wasUnwritable) await keeper.finishResets();
-    if (isFull) continue;
-    const limit: number = wasLow ? LOW.until : LOW.from;
-    const isLow: boolean =
-      isBelow(disk, limit) && isBelow(await keeper.measureWithoutCache().catch(() => disk), limit);
-    if (isLow !== wasLow) events.post(isLow ? 'disk-low' : 'disk-low-ended', 'state', { path, freeBytes });
-    wasLow = isLow;
   }
 }
 

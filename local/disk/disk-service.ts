@@ -7,7 +7,8 @@ import { sentenceOf } from '../support/start-error.ts';
 import { callEdge } from '../workerd/call-edge.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 
-const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)$/;
+const REPLICA = /^\/replica\?id=([0-9a-f]{64})&replicas=(\d+)&wanted=(\d+)&used=(\d+)$/;
+const REFUSAL = /^\/refusal\?id=([0-9a-f]{64})$/;
 
 export type DiskServiceAddress = Pick<LoopbackService, 'address' | 'key'>;
 
@@ -22,19 +23,24 @@ export async function askForRoom({ address, key }: DiskServiceAddress): Promise<
 /** Without `keeper`, replicas have no limit. */
 export const serveDiskSpace = (
   measure: () => Promise<MeasuredDisk>,
-  keeper?: Pick<DiskKeeper, 'allowance' | 'makeRoomIfFull'>,
+  keeper?: Pick<DiskKeeper, 'allowance' | 'makeRoomIfFull' | 'recordRefusal'>,
 ): Promise<LoopbackService> =>
   serveOnLoopback(async ({ url = '' }, response) => {
     if (url === '/room') {
       await keeper?.makeRoomIfFull();
       return void response.writeHead(204).end();
     }
-    const [, id, replicas, wanted] = REPLICA.exec(url) ?? [];
+    const [, refuser] = REFUSAL.exec(url) ?? [];
+    if (refuser !== undefined) {
+      await keeper?.recordRefusal(refuser);
+      return void response.writeHead(204).end();
+    }
+    const [, id, replicas, wanted, used] = REPLICA.exec(url) ?? [];
     try {
       const body =
         id === undefined
           ? await measure()
-          : { bytesMax: await keeper?.allowance(id, Number(replicas), Number(wanted)) };
+          : { bytesMax: await keeper?.allowance(id, Number(replicas), Number(wanted), Number(used)) };
       response.end(JSON.stringify(body));
     } catch (error) {
       response.writeHead(500).end(sentenceOf(error));

@@ -17,6 +17,7 @@ import type { ServedEdge } from '../workerd/serve-edge.ts';
 import { secretsAdvice } from './config/config-warnings.ts';
 import { appliedFile, isSameConfig } from './config/initial-config.ts';
 import { reloadConfig } from './config/reload-config.ts';
+import { recordStop, reportDowntime } from './downtime.ts';
 import type { HostServices } from './host-services.ts';
 import { EventPrinter } from './output/event-printer.ts';
 import type { StartPlan } from './plan-start.ts';
@@ -102,6 +103,8 @@ export async function publishEdge(
   const { control } = edge;
   // This resolves an incident that an earlier run may have left open.
   if ((options.accessLog ?? '-') === '-') events.post('disk-recovered', 'access-log', {});
+  await reportDowntime(state.path, events);
+  undo.push(() => (lifecycle.state === 'retired' ? undefined : recordStop(state.path)));
   const file = fileOf(plan);
   const current = await configInUse(edge);
   const reload = async () => {

@@ -129,6 +129,7 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     expect(await page.locator('.status-banner').innerText()).toContain('no healthy backends');
     expect(await problems.innerText()).not.toContain('no healthy backends');
     expect(await headline('Latency')).toBeGreaterThan(0.9 * SLOW_MS);
+    await page.getByRole('heading', { name: /median \d/ }).waitFor();
     await page.locator('.status-banner.is-bad').waitFor();
     await expectSoundPage(page, 'diagnosis-overview');
   });
@@ -343,6 +344,10 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     await row.or(showAll).first().waitFor();
     if (await showAll.isVisible()) await showAll.click();
     expect(await row.getByRole('link').getAttribute('href')).toBe(`#configuration/${version}`);
+    expect([await row.locator('.sign.ok').count(), await row.innerText()]).toEqual([
+      1,
+      expect.stringContaining(' was '),
+    ]);
     await expectSoundPage(page, 'diagnosis-resolved');
   });
 

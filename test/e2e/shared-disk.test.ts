@@ -103,6 +103,30 @@ it.for([20_000, 400_000])(
     const exists = async (key: string) => (await site.redis('EXISTS', key)).result;
     expect(await Promise.all(['session', 'key0', `key${0.9 * count}`].map(exists))).toEqual([1, 0, 1]);
     expect(site.freeBytes()).toBeGreaterThan(10 * MB);
+    expect((await site.cli('events', '--json')).text).not.toContain('disk-full');
+  },
+);
+
+it.concurrent(
+  'pages for refused keys and ends that alert after a stop, which is an event',
+  WITH_SMALL_DISKS,
+  async (test) => {
+    const receiver = await startWebhookReceiver();
+    test.onTestFinished(receiver.close);
+    const site = await startSite(test, { alerts: [{ url: receiver.url, minSeverity: 'error' }] }, 40 * MB);
+    let count = 0;
+    await waitUntil(async () => {
+      await site.redis('SET', `key${count++}`, 'v'.repeat(200_000));
+      return receiver.statesOf('disk-full').length > 0;
+    });
+    expect((await statusOf(site)).ok).toBe(false);
+    expect((await site.metrics()).body).toContain('\nroundel_disk_full 1');
+
+    await site.cli('stop');
+    site.unfill();
+    await site.start();
+    await waitUntil(() => receiver.statesOf('disk-full').includes('ended'));
+    expect((await site.cli('events', '--json')).text).toMatch(/^(?=.*disk-full)(?=.*server-started)/s);
   },
 );
 

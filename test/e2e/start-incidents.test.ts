@@ -35,7 +35,7 @@ async function startObserved(test: TestContext, input: Partial<RunInput>) {
   test.onTestFinished(webhook.close);
   const service = await startService(test, input);
   const patch = {
-    // The bypass is a consequence of the hang, so it is sent only where it is listed.
+    // The bypass is brief, so it is sent only where it is listed.
     alerts: [{ url: webhook.url }, { url: `${webhook.url}?listed`, events: ['cache-bypassed'] }],
     pools: { web: { health: { path: '/', intervalMs: 1_000 } } },
   };

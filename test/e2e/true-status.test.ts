@@ -182,7 +182,11 @@ describe('failures', () => {
     expect(failures[0]).toMatchObject({ status: 200, backend: 'a', error: { code: 'origin-silent' } });
     const { tens } = await product.api.stats();
     expect(tens.reduce((sum, { backends }) => sum + (backends.timed?.a?.failed ?? 0), 0)).toBe(4);
-    await waitUntil(() => receiver.statesOf('request-failed').includes('began'));
+    // Only failures that go on are alerted.
+    await waitUntil(
+      async () =>
+        (await isHarmed(`${product.url}/cached/5`)) && receiver.statesOf('request-failed').includes('began'),
+    );
   });
 
   it('keep their start and count across a restart, and their event is recorded once', async () => {

@@ -94,6 +94,7 @@ export async function smallSite({ onTestFinished }: TestContext, processes: numb
       await response.arrayBuffer();
       return response.headers.get('cache-status') ?? '';
     },
+    metrics: () => call('/_roundel/metrics', { headers: { Authorization: `Bearer ${TOKEN}` } }),
     log: () => server?.stderr() ?? '',
     cli: (...args: string[]) => run([...roundel, ...args, ...state]),
     /** Runs with all capabilities, in the disk's folder. */

@@ -18,6 +18,7 @@ const senderOn = ({ storage }: DurableObjectState) =>
     storeEvents: vi.fn(),
     figures: vi.fn(),
     runs: () => [],
+    recentUrls: () => [],
     passiveHealth: () => [],
   });
 const crash = (watcher: ProblemWatcher) =>

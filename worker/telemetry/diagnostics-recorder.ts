@@ -3,7 +3,7 @@
 import type { RequestLine } from '../../core/api/diagnostics.ts';
 import type { MissDiagnosis } from '../../core/cache/storing/diagnose-miss.ts';
 import { OTHER } from '../../core/metrics/configured-names.ts';
-import { TrafficSummary, type UrlWait } from '../../core/metrics/traffic-summary.ts';
+import { type Revalidation, TrafficSummary, type UrlWait } from '../../core/metrics/traffic-summary.ts';
 import type { TelemetryBatch } from '../../durable-objects/interfaces/telemetry.ts';
 import { DurationCounts } from './duration-counts.ts';
 import { TailBuffer } from './tail-buffer.ts';
@@ -46,6 +46,10 @@ export class DiagnosticsRecorder {
     this.#summary.addUrlWait(route, url, wait, ms);
   }
 
+  revalidation(route: string, url: string, seen: Revalidation): void {
+    this.#summary.addRevalidation(route, url, seen);
+  }
+
   /** For a 4xx error of the edge, whose page shows the request id. */
   refusal(line: RequestLine): void {
     this.#summary.addRefusal(line);
@@ -67,7 +71,7 @@ export class DiagnosticsRecorder {
   }
 
   /** Returns what was collected since the last call. */
-  take(): DiagnosticsBatch {
+  take(watchedUrls: readonly string[] = []): DiagnosticsBatch {
     const notCached = this.#notCached
       .take()
       .map(({ labels: [second, cache, reason, route], count }) => ({ second, cache, reason, route, count }));
@@ -85,7 +89,7 @@ export class DiagnosticsRecorder {
     const summary = this.#summary;
     this.#summary = new TrafficSummary();
     return {
-      ...(!summary.isEmpty && { traffic: summary.data() }),
+      ...(!summary.isEmpty && { traffic: summary.data(watchedUrls) }),
       ...(notCached.length > 0 && { notCached }),
       ...(truncated.length > 0 && { truncated }),
       ...(tails.length > 0 && { tails }),

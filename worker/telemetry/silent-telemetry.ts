@@ -11,6 +11,7 @@ const SILENT: Record<keyof TelemetryRecorder, unknown> = {
     isEmpty: true,
     request: nothing,
     wait: nothing,
+    revalidation: nothing,
     refusal: nothing,
     notCached: nothing,
     truncated: nothing,

@@ -440,7 +440,7 @@ export class TelemetryRecorder {
       ...(cacheUse === null ? {} : { cacheUse }),
       ...(this.#slices && { slices: this.#slices }),
       ...(this.#checks.size > 0 && { checks: [...this.#checks] }),
-      ...this.diagnostics.take(),
+      ...this.diagnostics.take(this.#schedule.watchedUrls),
     };
     // Requests in flight alone are soon out of date: they are not sent again, and hold up no counts.
     if (!isEmpty || attempts.length > 0) this.#unconfirmed = batch;

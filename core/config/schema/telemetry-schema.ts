@@ -60,7 +60,9 @@ export const alertsSchema = z
         .array(name)
         .max(100)
         .default([])
-        .describe('Event types; an unknown one gets a warning. Default: all actionable events.'),
+        .describe(
+          'Event types; an unknown one gets a warning. Default: the problems that last, [grouped](monitoring.md#alerts).',
+        ),
       minSeverity: z.enum(['warning', 'error']).default('warning').describe('`error`: send only errors.'),
       headers: z
         .record(headerNames, orSecret(checkedString(rules.headerValueProblem, 'Header value.')))
@@ -69,4 +71,4 @@ export const alertsSchema = z
     }),
   )
   .max(10)
-  .describe('Alert webhooks, called once when a problem begins and once when it is resolved.');
+  .describe('Alert webhooks, called when a problem begins and when it is resolved.');

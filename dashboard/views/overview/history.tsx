@@ -1,6 +1,6 @@
 // The problems that have ended in the last day: when, how long, what they cost, and the change that preceded them.
 import type { ConfigChange, PastProblem } from '../../../core/api/status.ts';
-import { costsOf, worstOf } from '../../../core/problems/past-problems.ts';
+import { costsOf, inPastTense, worstOf } from '../../../core/problems/past-problems.ts';
 import { status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
@@ -34,17 +34,17 @@ function Row({ problem }: { readonly problem: PastProblem }) {
   const [cause] = related;
   return (
     <li>
-      <Sign name={severity === 'error' ? 'bad' : 'warn'} word={severity === 'error' ? 'Error' : 'Warning'} />
+      <Sign name="well" word={`Resolved ${severity}`} />
       <p>
         <time dateTime={new Date(since).toISOString()}>{clock.moment(since, useNow())}</time>, for{' '}
         {formatTimeSpan(endedAt - since)}
         <span class="detail soft">{costsOf(problem).join(', ')}</span>
       </p>
       <p>
-        {what}
+        {inPastTense(what)}
         {cause && (
           <span class="detail soft">
-            {cause.what}
+            {inPastTense(cause.what)}
             {related.length > 1 && ` (and ${related.length - 1} more)`}
           </span>
         )}

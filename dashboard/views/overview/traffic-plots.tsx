@@ -53,6 +53,8 @@ export function TrafficPlots() {
         />
         <Plot
           name="Latency, p99"
+          // A few long polls decide the p99, so the median stands beside it.
+          note={fiveMinutes?.p50Ms == null ? '' : `median ${duration(fiveMinutes.p50Ms)}`}
           to={linkTo('traffic')}
           seconds={seconds}
           lines={[

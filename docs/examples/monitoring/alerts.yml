@@ -13,6 +13,21 @@ groups:
           summary: "{{ $value | humanizePercentage }} of requests fail"
           description: "`roundel status` says why, and what to do."
 
+      - alert: RoundelPoolFailing
+        # A retry takes the place of the attempt that failed before it. A pool that is down has its own rule.
+        expr: |
+          sum by (pool) (
+            rate(roundel_origin_attempts_total{kind="first",outcome=~"server-error|origin-.*"}[2m])
+              or -rate(roundel_origin_attempts_total{kind="retry",outcome="answered"}[2m])
+          ) / sum by (pool) (rate(roundel_origin_attempts_total{kind="first"}[2m])) > 0.05
+            unless sum by (pool) (roundel_backend_up unless roundel_backend_active == 0) == 0
+        # A single burst has left the window by then.
+        for: 150s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the requests to the backends of pool {{ $labels.pool }} fail"
+          description: "Visitors get stale pages where the cache has them, and errors elsewhere."
+
       - alert: RoundelBackendDown
         expr: roundel_backend_up == 0 unless roundel_backend_active == 0
         for: 1m
@@ -37,7 +52,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No backend of pool {{ $labels.pool }} is up"
-          description: "Start one of them. Traffic returns automatically."
+          description: "Start one of them. Until then, visitors get stale pages where the cache has them."
 
       - alert: RoundelShardWithoutPrimary
         expr: max by (shard) (roundel_shard_primary) == 0

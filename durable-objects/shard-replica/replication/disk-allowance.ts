@@ -26,6 +26,7 @@ export class DiskAllowance {
   /** The database owns this much, although its file lacks the pages that are only in the write-ahead log. */
   #peakBytes = 0;
   #expiresAt = 0;
+  #refusedAt = 0;
   #askedAtOp: number | undefined;
   #asking: Promise<void> | null = null;
   /** What the previous writes wait for. They must be counted before the next question is asked. */
@@ -58,6 +59,13 @@ export class DiskAllowance {
       void this.#ask(replica);
   }
 
+  /** The supervisor cannot tell a refusal from its own answers, since keys may be evicted or free pages used instead. */
+  reportRefusal(): void {
+    if (Date.now() - this.#refusedAt < TTL_MS) return;
+    this.#refusedAt = Date.now();
+    this.#service.fetch(`http://disk/refusal?id=${this.#objectId}`).catch(() => {});
+  }
+
   #ask(replica: Replica): Promise<void> {
     const bytes = this.#next?.bytes ?? 0;
     this.#previous = this.#next?.done;
@@ -78,7 +86,7 @@ export class DiskAllowance {
   async #update(replica: Replica, bytes: number): Promise<void> {
     const { state } = replica;
     const wanted = bytes === 0 ? 0 : projectedBytes(replica) + bytes;
-    const url = `http://disk/replica?id=${this.#objectId}&replicas=${state.identity.memberCount}&wanted=${wanted}`;
+    const url = `http://disk/replica?id=${this.#objectId}&replicas=${state.identity.memberCount}&wanted=${wanted}&used=${Math.ceil(projectedBytes(replica) + bytes)}`;
     const reading = this.#service
       .fetch(url)
       .then((response) => response.json() as Promise<{ bytesMax?: number | null }>);

@@ -244,6 +244,8 @@ export class RunningReplica {
         this.#send(effect.message);
         break;
       case 'reply':
+        if (effect.reply.type === 'not-ready' && effect.reply.reason === 'disk-full')
+          this.#deps.disk?.reportRefusal();
         this.#reply(effect.id, { type: 'replied', reply: effect.reply });
         break;
       case 'event':

@@ -5,14 +5,16 @@ import type { Status } from '../../../core/api/status.ts';
 import { definitionOf, EVENT_TYPES, type EventType } from '../../../core/events/event.ts';
 import { statusText } from '../../../core/status/status-text.ts';
 import type { ObjectFault } from '../../../tools/cost/meter/world-protocol.ts';
+import { wordOf } from '../harm/generate/audience.ts';
 import { generateSite } from '../harm/generate/generate-site.ts';
 import { times } from '../harm/generate/traits.ts';
-import { type ApiCall, isWithin, type Site, WEBHOOK_URL } from '../harm/model/site.ts';
+import { type ApiCall, isWithin, type Site, type Visit, WEBHOOK_URL } from '../harm/model/site.ts';
 import { openNodePlayer, type Player } from '../harm/run.ts';
 import {
   A,
   B,
   BACKENDS,
+  cachedFor,
   failing,
   faultsOf,
   patchAt,
@@ -33,8 +35,13 @@ afterAll(() => player.close());
 
 async function playSite(site: Site, on = player) {
   const { owner = expect.unreachable(), answers, events } = await on.play(site);
-  const { alerts, replies, startedAt } = owner;
+  const { alerts: messages, replies, startedAt } = owner;
+  const alerts = messages.filter(({ isUpdate }) => !isUpdate);
   return {
+    messages,
+    /** The first message that names it. */
+    naming: (name: string, state = 'began') =>
+      messages.find((one) => one.state === state && one.what.includes(name)),
     alerts,
     heard: alerts.map(({ state, type }) => `${state} ${type}`),
     statuses: replies.filter((_, i) => site.calls?.[i]?.path === 'status') as Status[],
@@ -73,6 +80,12 @@ describe('every error of the status', () => {
     ['high-error-ratio', 'every page gets 500', { faults: faultsOf(500, WHEN) }],
     ['high-error-ratio', 'the same on a quiet site', { faults: faultsOf(500, WHEN), rate: 0.2 }],
     ['high-error-ratio', 'the same without probes', { faults: faultsOf(500, WHEN), config: NO_PROBES }],
+    [
+      'pool-failing',
+      'the cache hides that',
+      { faults: faultsOf(500, WHEN), ...cachedFor(2) },
+      'high-error-ratio',
+    ],
     ['pool-down', 'both servers die', { faults: faultsOf('killed', WHEN) }, 'request-failed'],
     [
       'pool-down',
@@ -167,7 +180,9 @@ describe('every error of the status', () => {
           untilMs: 280_000,
           calls: [...calls, statusAt(280)],
         });
-        expect(heard).toEqual([`began ${type}`, `ended ${type}`]);
+        // A missing secret is alerted by itself, so the requests that it fails are a second alert.
+        const own = heard.filter((line) => kind !== 'secret-missing' || line.endsWith(type));
+        expect(own).toEqual([`began ${type}`, `ended ${type}`]);
         if (kind === 'pool-down')
           expect(statuses[0]?.history).toMatchObject([
             { failedRequests: expect.closeTo(failures.length, -1) },
@@ -175,8 +190,8 @@ describe('every error of the status', () => {
         // An ejected backend gets no requests for 30 s, until which it looks like one that was deployed.
         const limitS = kind === 'backend-failing' ? 60 : 30;
         expect(alerts[0]?.atMs).toBeLessThanOrEqual(1_000 * (Math.min(...shown) + limitS));
-        expect(alerts[1]?.atMs).toBeGreaterThan(WHEN.untilMs);
-        expect(alerts[1]?.atMs).toBeLessThanOrEqual(1_000 * (Math.max(...shown) + 5 + 30));
+        expect(alerts.at(-1)?.atMs).toBeGreaterThan(WHEN.untilMs);
+        expect(alerts.at(-1)?.atMs).toBeLessThanOrEqual(1_000 * (Math.max(...shown) + 5 + 30));
         expect(
           statuses[0]?.history?.flatMap((one) => [one, ...one.related]).map((one) => one.kind),
         ).toContain(kind);
@@ -227,6 +242,7 @@ describe('one alert', SLOW, () => {
     const outages = statuses[0]?.history?.filter(({ kind }) => kind === 'high-error-ratio') ?? [];
     expect(outages.map((one) => one.times)).toEqual([5, 1]);
     expect(outages.reduce((sum, one) => sum + (one.failedRequests ?? 0), 0)).toBe(failures.length);
+    expect(alerts.at(-1)?.what).toContain(`${outages[0]?.failedRequests} failed`);
   });
 
   it('about a backend does not hide the outage that follows', async () => {
@@ -245,19 +261,24 @@ describe('one alert', SLOW, () => {
         untilMs: 150_000,
         calls: [patchAt(100, { pools: { web } })],
       });
-      expect(heard).toEqual(['began backend-unhealthy', 'ended backend-unhealthy']);
+      // Without its health check, the dead server is found by the requests that it fails.
+      const passive = 'health' in web ? ['began backend-down'] : [];
+      expect(heard.sort()).toEqual([...passive, 'began backend-unhealthy', 'ended backend-unhealthy']);
     },
   );
 
   it('about a backend does not hide a checkout that begins to fail with it', async () => {
     const visit = (i: number) => i % 30 === 0 && failing('/checkout', span(37, 999));
-    const { heard } = await play({
+    const { naming } = await play({
       visit,
       rate: 4,
       faults: faultsOf('stopped', span(30, 999), [A]),
       untilMs: 100_000,
     });
-    expect(heard).toEqual(['began backend-unhealthy', 'began url-failing']);
+    expect([naming(A), naming('/checkout')]).toMatchObject([
+      { subject: `web/${A}` },
+      { subject: `web/${A}`, isUpdate: true },
+    ]);
   });
 
   it('about a partial outage does not hide a complete one, and keeps its own cause', async () => {
@@ -271,9 +292,13 @@ describe('one alert', SLOW, () => {
     });
     expect(alerts.filter(({ state }) => state === 'began').map(({ subject }) => subject)).toEqual([
       'traffic',
-      'all-traffic',
+      'web',
     ]);
-    expect(statuses[0]?.sinceFailures?.errorRatio).toBeGreaterThan(0.9);
+    expect(
+      Number(
+        /(\d+) %/.exec(statuses[0]?.problems.find(({ kind }) => kind === 'pool-failing')?.what ?? '')?.[1],
+      ),
+    ).toBeGreaterThan(90);
     expect(statuses[1]?.history?.find(({ subject }) => subject === 'traffic')?.what).toContain('5xx');
   });
 
@@ -299,19 +324,46 @@ describe('one alert', SLOW, () => {
     const visit = (i: number) =>
       [failing('/api', span(10, 999)), failing('/cart', span(150, 999))][i % 3] ?? false;
     const { alerts } = await play({ visit, config, untilMs: 220_000 });
-    expect(alerts.map(({ subject }) => subject)).toEqual(['traffic', 'web']);
+    expect(alerts.map(({ subject }) => subject)).toEqual(['api', 'web']);
   });
 
-  it('stays open while no visitor has been served again', async () => {
-    const { heard, statuses } = await play({
-      faults: faultsOf(500, span(30, 900)),
-      untilMs: 36_000,
-      calls: [statusAt(600)],
+  it('about a broken feed hides neither a checkout nor a backend, and each keeps its count', async () => {
+    const visit = (i: number) =>
+      [failing('/feed', span(0, 260)), failing('/checkout', span(120, 200))][i % 5] ?? false;
+    const { naming, statuses } = await play({
+      visit,
+      faults: faultsOf('stopped', span(90, 200), [B]),
+      untilMs: 340_000,
+      calls: [190, 340].map(statusAt),
     });
-    expect([heard, statuses[0]?.history]).toMatchObject([
-      ['began high-error-ratio'],
-      [{ failedRequests: 6 }],
+    expect(naming(B)?.atMs).toBeLessThan(130_000);
+    expect(naming(B)).toMatchObject({ pool: 'web', site: 'shop.test' });
+    expect(naming('/checkout')?.atMs).toBeLessThan(180_000);
+    expect(statuses[0]?.problems.map(({ what }) => what).join()).toContain('/checkout');
+    expect(statuses[1]?.history?.find(({ subject }) => subject.endsWith('/checkout'))?.failedRequests).toBe(
+      16,
+    );
+  });
+
+  it('about a third of the requests does not hide that two thirds fail', async () => {
+    const visit = (i: number) =>
+      [failing('/feed', span(0, 999)), failing(`/${wordOf(i)}/new`, span(90, 999))][i % 3] ?? false;
+    const { heard } = await play({ visit, rate: 3, untilMs: 160_000 });
+    expect(heard).toEqual(['began high-error-ratio', 'began pool-failing']);
+  });
+
+  it('and few updates are sent for an outage of many URLs, most of which are not requested again', async () => {
+    const { heard, messages, statuses } = await play({
+      visit: (i, atMs) => ({ target: `/${wordOf(i % (atMs < 200_000 ? 20 : 2))}` }),
+      faults: faultsOf(500, span(10, 200)),
+      untilMs: 300_000,
+      calls: [statusAt(300)],
+    });
+    expect([heard, statuses[0]?.problems]).toEqual([
+      ['began high-error-ratio', 'ended high-error-ratio'],
+      [],
     ]);
+    expect(messages.length).toBeLessThan(5);
   });
 
   it('names a checkout that is 2 % of the traffic, without its id or query', async () => {
@@ -330,6 +382,143 @@ describe('one alert', SLOW, () => {
   });
 });
 
+describe('the cache does not hide', SLOW, () => {
+  it.for([0, 600])('a pool, with %i s of stale-while-revalidate', async (staleWhileRevalidateSeconds) => {
+    const { alerts, statuses, failures } = await play({
+      ...cachedFor(2, { staleWhileRevalidateSeconds }),
+      faults: faultsOf(500, span(20, 90)),
+      untilMs: 180_000,
+      calls: [85, 180].map(statusAt),
+    });
+    expect([failures, statuses[0]?.ok, statuses[1]?.problems]).toEqual([[], false, []]);
+    expect(alerts).toMatchObject([{ severity: 'error', subject: 'web' }, { state: 'ended' }]);
+    expect(alerts[0]?.atMs).toBeLessThan(80_000);
+    for (const text of [alerts[0]?.what, statuses[0]?.summary]) expect(text).toContain('stale');
+  });
+
+  it('a recovery after which there are only hits', async () => {
+    const { heard, statuses } = await play({
+      config: cachedFor(999).config,
+      visit: () => ({ ...cachedFor(999).visit(), target: '/' }),
+      faults: faultsOf(500, span(0, 45.5)),
+      rate: 3,
+      untilMs: 60_000,
+      calls: [statusAt(200)],
+    });
+    expect([heard, statuses[0]?.problems]).toEqual([
+      ['began high-error-ratio', 'ended high-error-ratio'],
+      [],
+    ]);
+  });
+
+  it('one page among many', async () => {
+    const { config, visit } = cachedFor(1);
+    const broken = {
+      target: '/menu',
+      resource: { workMs: 50, ttlSeconds: 1, exception: { ...span(10, 999), status: 500 } },
+    };
+    const { alerts, failures } = await play({
+      config,
+      visit: (i) => (i % 25 === 0 ? broken : visit()),
+      rate: 3,
+      untilMs: 70_000,
+    });
+    expect([failures, alerts]).toMatchObject([
+      [],
+      [{ type: 'url-failing', subject: 'https://shop.test/menu' }],
+    ]);
+  });
+});
+
+describe('silence', SLOW, () => {
+  const ALWAYS = span(0, 99_999);
+  const playVisits = (visits: [second: number, change?: Partial<Visit>][], story: Partial<Story> = {}) =>
+    play({
+      config: { pools: { web: { backends: BACKENDS } } },
+      untilMs: 1_000 * visits.length,
+      visit: (i) => {
+        const [second = 0, change] = visits.toSorted(([a], [b]) => a - b)[i] ?? [];
+        return { atMs: Math.round(1_000 * second), ...change };
+      },
+      ...story,
+    });
+
+  it('does not prolong three errors, however often a crawler causes them', async () => {
+    const { heard, failures } = await playVisits(
+      times(18, (i) => [
+        9.5 + 4_000 * Math.floor(i / 3) + 0.4 * (i % 3),
+        failing(`/${wordOf(i % 3)}`, ALWAYS),
+      ]),
+      { calls: [statusAt(21_000)] },
+    );
+    expect([failures.length, heard]).toEqual([18, []]);
+  });
+
+  it.for([500, 'killed'] as const)(
+    'does not end an outage with %s, but the next visitors do',
+    async (effect) => {
+      const { messages, statuses, secondOf } = await playVisits(
+        times(50, (i) => [i < 30 ? i : 20_000 + i]),
+        { faults: faultsOf(effect, span(0, 9_000)), calls: [8_000, 20_200].map(statusAt) },
+      );
+      expect(messages.filter(({ atMs }) => atMs > 100_000 && atMs < 20_000_000)).toEqual([]);
+      expect(messages.at(-1)?.state).toBe('ended');
+      expect(statuses).toMatchObject([{ ok: false, history: [] }, { problems: [] }]);
+      expect(
+        secondOf(statuses[1]?.history?.find(({ subject }) => subject === 'traffic')?.endedAt),
+      ).toBeLessThan(35);
+    },
+  );
+
+  it('does not hold the alert of a pool that was removed', async () => {
+    const pools = { web: { backends: BACKENDS }, old: { backends: BACKENDS } };
+    const routes = [{ id: 'old', match: { paths: ['/old'] }, pool: 'old' }, ...ROUTES];
+    const { alerts } = await playVisits(
+      times(10, (i) => [3 * i, failing('/old', ALWAYS)]),
+      {
+        config: { pools, routes },
+        calls: [patchAt(600, { pools: { old: null }, routes: ROUTES }), statusAt(700)],
+      },
+    );
+    expect(alerts.map(({ state, subject }) => `${state} ${subject}`)).toEqual(['began old', 'ended old']);
+  });
+
+  it('does not hide a checkout that fails every 15 minutes', async () => {
+    const { alerts, statuses } = await playVisits(
+      times(9 * 6, (i) => [150 * i, i % 6 === 0 ? failing('/checkout', span(0, 7_000)) : {}]),
+      { calls: [statusAt(6_200)] },
+    );
+    expect(alerts.map(({ state, atMs }) => [state, Math.floor(atMs / 60_000)])).toEqual([
+      ['began', 60],
+      ['ended', 120],
+    ]);
+    expect(statuses).toMatchObject([{ problems: [{ failedRequests: 7 }], history: [] }]);
+  });
+
+  it.for([10, 60])('beside an uptime check every %i s does not hide that all pages fail', async (everyS) => {
+    const { heard } = await playVisits([
+      ...times(1_800 / everyS, (i): [number, Partial<Visit>] => [everyS * i, { target: '/ping' }]),
+      ...times(9, (i): [number, Partial<Visit>] => [5 + 200 * i, failing(`/${wordOf(i)}`, ALWAYS)]),
+    ]);
+    expect(heard).toEqual(['began url-failing']);
+  });
+});
+
+it('shows a webhook that keeps failing', async () => {
+  const { statuses } = await play({
+    withoutSecret: span(0, 100),
+    config: { pools: { web: { backends: BACKENDS } }, alerts: [{ url: { secret: 'HOOK' } }] },
+    faults: faultsOf(500, span(0, 30)),
+    untilMs: 30_000,
+    calls: [90, 400].map(statusAt),
+  });
+  expect(
+    statuses.map(({ problems }) =>
+      problems.some(({ subject, severity }) => subject === 'alerts' && severity === 'warning'),
+    ),
+  ).toEqual([true, false]);
+});
+
 describe('nobody is woken by', SLOW, () => {
   const ALWAYS = span(0, 999);
   const rolling = (effect: 'stopped' | 503) => [
@@ -340,6 +529,17 @@ describe('nobody is woken by', SLOW, () => {
   it.for<[string, Omit<Story, 'untilMs'>]>([
     ['a rolling deploy', { faults: rolling('stopped'), rate: 3 }],
     ['a rolling deploy that answers 503', { faults: rolling(503), rate: 3 }],
+    [
+      'a rolling deploy without probes',
+      { faults: rolling('stopped'), config: { pools: { web: { backends: BACKENDS } } } },
+    ],
+    [
+      'four errors that are all that a cached site fetches',
+      {
+        ...cachedFor(999),
+        visit: (i) => (i % 35 === 30 ? failing(`/old/${wordOf(i)}`, ALWAYS) : cachedFor(999).visit()),
+      },
+    ],
     ['a restart of all servers', { faults: faultsOf('stopped', span(30, 32)), rate: 3 }],
     [
       'a long deploy of a drained server',
@@ -379,7 +579,7 @@ describe('nobody is woken by', SLOW, () => {
   it('a burst of errors, which is recorded once', async () => {
     const visit = (i: number) => i >= 100 && i < 110 && failing('/gallery', ALWAYS);
     const { heard, statuses } = await play({ visit, rate: 4, untilMs: 150_000, calls: [statusAt(150)] });
-    expect([heard, statuses[0]?.history]).toMatchObject([[], [{ failedRequests: 10, related: [] }]]);
+    expect([heard, statuses[0]?.history]).toMatchObject([[], [{ failedRequests: 10 }]]);
   });
 
   it('a scanner that is the only client, and matches no route', async () => {

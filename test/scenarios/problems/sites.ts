@@ -85,3 +85,8 @@ export const patchAt = (second: number, body: object): ApiCall => ({
   path: 'config',
   body,
 });
+
+export const cachedFor = (ttlSeconds: number, cache = {}) => ({
+  config: { routes: ROUTES.map((route) => ({ ...route, cache: { enabled: true, ...cache } })) },
+  visit: () => ({ resource: { workMs: 50, ttlSeconds } }),
+});

@@ -1,7 +1,7 @@
 // Alerts as Slack, Discord, Teams and PagerDuty read them. Nothing here sends a request.
 import { describe, expect, it } from 'vitest';
+import type { Alert } from '../../../core/alerts/alert.ts';
 import { alertBody } from '../../../core/alerts/alert-body.ts';
-import type { Alert } from '../../../core/alerts/alert-tracker.ts';
 import type { ResolvedReceiver } from '../../../core/alerts/receiver.ts';
 import { evaluateResponse, webhookOf } from '../../../core/alerts/webhook.ts';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';

@@ -1,7 +1,7 @@
 // Sends alert webhooks for the process supervisor's events directly from the edge, without any storage. It is the
 // fallback for when the Telemetry object, which normally sends alerts, may be unable to, as on a full disk.
 
-import type { Alert } from '../../../core/alerts/alert-tracker.ts';
+import type { Alert } from '../../../core/alerts/alert.ts';
 import { type ResolvedReceiver, receiversOf, resolveReceiver } from '../../../core/alerts/receiver.ts';
 import {
   type DeliveryOutcome,

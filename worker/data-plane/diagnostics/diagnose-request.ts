@@ -89,6 +89,18 @@ export function recordOutgrown(ctx: RequestContext, reason: 'too-large' | 'no-me
   edge.telemetry.scheduleFlush(executionCtx);
 }
 
+/** Counts the outcome of a revalidation, unless the client's response shows it. A later batch takes it along. */
+export function recordRevalidation(ctx: RequestContext, isFailed: boolean): void {
+  const {
+    edge,
+    route,
+    state: { isBackground },
+  } = ctx;
+  if (!isBackground && !isFailed) return;
+  const url = redactedUrl(urlOf(ctx.keyedUrl.key), edge);
+  edge.telemetry.diagnostics.revalidation(route.id, url, { at: edge.now(), isBackground, isFailed });
+}
+
 /** A faster body is not recorded, which spares most requests the CPU time and another telemetry batch. */
 const BODY_MS_MIN = 50;
 

@@ -37,6 +37,7 @@ export interface OwnerView {
   readonly startedAt: number;
   readonly alerts: (Readonly<Record<'state' | 'type' | 'subject' | 'what', string>> & {
     readonly atMs: number;
+    readonly isUpdate?: true;
   })[];
   /** One for each call of the admin API. */
   readonly replies: unknown[];

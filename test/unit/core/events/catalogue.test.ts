@@ -66,6 +66,7 @@ it('the supervisor may report these types and no others', () => {
     'process-overloaded',
     'reload-failed',
     'reload-succeeded',
+    'server-started',
     'state-present',
     'state-removed',
     'state-unwritable',

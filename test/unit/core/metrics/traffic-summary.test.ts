@@ -111,3 +111,15 @@ it("ranks URLs by their visitors' total wait, across batches", () => {
     { url: '/rare', lastByteMs: 900, waitingMs: 1_800 },
   ]);
 });
+
+it('reports a watched URL and a failed revalidation, although neither leads a ranking', () => {
+  const summary = new TrafficSummary();
+  for (let i = 0; i < 100; i++) summary.addUrlRequest('all', `/page-${i}x`, 100);
+  summary.addUrlRequest('all', '/fast', 1);
+  for (const [at, isFailed] of [false, true, false].entries())
+    summary.addRevalidation('all', '/stale', { at, isBackground: true, isFailed });
+  const others = (...watched: string[]) =>
+    summary.data(watched).urls.filter(({ url }) => !url.includes('page'));
+  expect(others()).toMatchObject([{ onset: [1, 1], unseen: { requests: 3, failed: 1, lastFailedAt: 1 } }]);
+  expect(others('/fast').map(({ url }) => url)).toEqual(['/stale', '/fast']);
+});

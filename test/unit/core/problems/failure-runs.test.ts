@@ -1,5 +1,6 @@
 // Runs of failures begin with the failures, whatever came before, and end with them.
 import { describe, expect, it } from 'vitest';
+import { failingPools } from '../../../../core/problems/failing-pools.ts';
 import { keepFailing } from '../../../../core/problems/failing-urls.ts';
 import {
   currentRuns,
@@ -40,7 +41,7 @@ it.each([1, 2, 3, 4, 5])('dates an outage within seconds, amid 1 %% of errors, w
     },
   ]);
   playUntil(1_250, 1_270, 0.01);
-  expect(runs.filter(isBeyondChance)).toEqual([]);
+  expect(runs.filter((run) => isBeyondChance(run))).toEqual([]);
 });
 
 it('counts a late report from the start of the failures only', () => {
@@ -100,3 +101,94 @@ describe('what keeps failing', () => {
     expect([runs.length <= 50, runs.at(-1)?.url]).toEqual([true, '/pay']);
   });
 });
+
+describe('silence', () => {
+  const HOUR_S = 3_600;
+  const runsAfter = (samples: Sample[], second: number) =>
+    currentRuns(
+      samples.reduce<FailureRun[]>((runs, one) => withSamples(runs, [one], one.lastAt), []),
+      1_000 * second,
+    );
+  const half = [sample(-20, 10, 5), sample(0, 10, 5)];
+  const page = (second: number, url: string, failed: number) =>
+    (['pages', 'url'] as const).map((scope) =>
+      sample(second, failed || 1, failed, { scope, subject: 'all', url }),
+    );
+
+  it.each<[string, Sample[], number]>([
+    ['a burst', [sample(0, 3, 3)], HOUR_S],
+    ['a burst and a success', [sample(0, 3, 3), sample(1, 1, 0)], 60],
+    [
+      'a success beside the last of many failures',
+      [sample(-40, 9, 9), sample(-20, 9, 9), sample(0, 3, 2)],
+      60,
+    ],
+    ['the same in a later batch', [sample(-20, 9, 9), sample(0, 9, 9), sample(0, 1, 0)], 60],
+    ['the usual successes of a partial outage', [sample(-40, 10, 5), ...half], 24 * HOUR_S],
+    ['lasting failures', half, 24 * HOUR_S],
+    ['too few successes for its error ratio', [...half, sample(1, 4, 0)], HOUR_S],
+    ['enough of them', [...half, sample(1, 5, 0)], 60],
+    [
+      "a URL's first failure and a success",
+      [1, 0].map((failed, i) => sample(i, 1, failed, { scope: 'url' })),
+      HOUR_S,
+    ],
+    [
+      'attempts that may lie 10 s apart',
+      [-20, 0].map((second) => sample(second, 2, 2, { scope: 'fetches' })),
+      HOUR_S,
+    ],
+    ["a scanner's 404s", [sample(0, 9, 9, { scope: 'unrouted' })], 600],
+  ])('after %s keeps the run for as long as the evidence warrants', (_, samples, seconds) => {
+    expect([seconds, seconds + 1].map((second) => runsAfter(samples, second).length)).toEqual([1, 0]);
+  });
+
+  it('and a success separate two bursts, even within one batch', () => {
+    const samples = [sample(0, 3, 3), sample(100, 1, 0), sample(101, 1, 1)];
+    expect(withSamples([], samples, 101_000)).toMatchObject([{ since: 101_000, failed: 1 }]);
+  });
+
+  it('keeps the URLs of an outage until one of them works, and an older failure beyond that', () => {
+    const older = [sample(0, 5, 5, { scope: 'url', subject: 'all', url: '/old' })];
+    const outage = [10, 40].flatMap((second) => ['/a', '/b', '/c'].flatMap((url) => page(second, url, 3)));
+    const urlsAfter = (success: Sample[]) =>
+      runsAfter([...older, ...outage, ...success], 200)
+        .flatMap(({ url }) => url ?? [])
+        .sort()
+        .join();
+    expect([page(60, '/other', 0), page(45, '/a', 0), page(60, '/a', 0)].map(urlsAfter)).toEqual([
+      '/a,/b,/c,/old',
+      '/b,/c,/old',
+      '/old',
+    ]);
+  });
+
+  it('shows that all pages fail beside one URL that works, but not beside two', () => {
+    const beside = (...working: string[]) => {
+      const samples = [...'abcde'].flatMap((name, i) => [
+        ...working.flatMap((url) => page(30 * i, url, 0)),
+        ...page(30 * i + 1, name, 1),
+      ]);
+      return keepFailing(runsAfter(samples, 900), 900_000).map(({ subject, failed }) => [subject, failed]);
+    };
+    expect([beside('/ping', '/ping'), beside('/ping', '/home')]).toEqual([[['all', 5]], []]);
+  });
+});
+
+it.each([
+  [2, 2, []],
+  [4, 4, [false]],
+  [5, 5, [true]],
+  [20, 13, [false]],
+  [200, 130, [true]],
+])(
+  'a pool with %i fetches and %i failures has errors, and mostly fails: %j',
+  (requests, failed, expected) => {
+    const samples = (['fetches', 'most-fetches'] as const).map((scope) =>
+      sample(0, requests, failed, { scope, subject: 'web' }),
+    );
+    const ofBackend = sample(0, 9, 9, { scope: 'origin', subject: 'web/a' });
+    const pools = failingPools(withSamples([], [...samples, ofBackend], 0), 0);
+    expect(pools.map(({ some, most }) => some && most !== undefined)).toEqual(expected);
+  },
+);

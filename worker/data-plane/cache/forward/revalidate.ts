@@ -13,6 +13,7 @@ import { discard } from '../../../../runtime/discard.ts';
 import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
+import { recordRevalidation } from '../../diagnostics/diagnose-request.ts';
 import { cancelBody } from '../../origin/first-bytes.ts';
 import { type EdgeError, isOperatorOnly } from '../../request/edge-error.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
@@ -49,6 +50,7 @@ export async function revalidate(
   const isNotModified = isConditional && outcome.type === 'responded' && outcome.response.status === 304;
   if (!isNotModified) return serveStaleOnError(ctx, cached, stale, pool, outcome);
   outcome.done();
+  recordRevalidation(ctx, false);
   const revalidated = isFrom(outcome.pool) ? await applyNotModified(ctx, cached, stale, outcome) : null;
   if (revalidated !== null) return revalidated;
   discard(stale.body);
@@ -85,6 +87,8 @@ async function serveStaleOnError(
     outcome.type === 'failed' ? { type: 'unreachable' } : { type: 'status', status: outcome.response.status };
   const decision = actionOn(ctx, stale, failure);
   const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
+  const isFailed = outcome.type === 'failed' || outcome.response.status >= 500;
+  if (body !== null || ctx.state.isBackground) recordRevalidation(ctx, isFailed);
   if (body !== null) {
     releaseLease(ctx, cached, pool.name);
     if (outcome.type === 'responded') {

@@ -73,7 +73,7 @@ it('a restart is no alert unless the receiver lists its type, but a crash loop i
 
 it('backends that fail together are one alert, until one outlasts the other', () => {
   expect(heard([...down(0, 100), ...down(5, 110, 'web/b')])).toHaveLength(2);
-  expect(heard([...down(0, 100), ...down(5, 999, 'web/b')]).at(-1)).toBe('190 began backend-unhealthy web/b');
+  expect(heard([...down(0, 100), ...down(5, 999, 'web/b')]).at(-1)).toBe('191 began backend-unhealthy web/b');
 });
 
 it('an open alert hides neither a later failure of another backend, nor a worse problem, nor a risk to data', () => {
@@ -87,12 +87,14 @@ it('an open alert hides neither a later failure of another backend, nor a worse 
   ]);
 });
 
-it("a full disk stands for its consequences, but not for an origin's outage", () => {
-  const consequences = ['cache-bypassed', 'member-failed'].flatMap((type) => repeated(100, 305, type));
-  expect(heard(consequences)).not.toEqual([]);
-  expect(
-    heard([[0, 'disk-full', 'state'], ...consequences, ...down(200, 999), [300, 'disk-recovered', 'state']]),
-  ).toEqual(['0 began disk-full state', '225 began backend-unhealthy web/a', '320 ended disk-full state']);
+it('a full disk is an alert of its own, and the other problems of the storage share one', () => {
+  const others = ['cache-bypassed', 'load-shed'].flatMap((type) => repeated(10, 305, type));
+  expect(heard([[0, 'disk-full', 'state'], ...others, [300, 'disk-recovered', 'state']])).toEqual([
+    '0 began disk-full state',
+    '10 began load-shed load',
+    '320 ended disk-full state',
+    '365 ended load-shed load',
+  ]);
 });
 
 it('the checks of an open problem pause on an idle site, and resume with its next request', () => {
