@@ -73,13 +73,11 @@ function entryOf(leader: ProblemRecord, related: readonly ProblemRecord[]): Past
     times: returns + 1,
     failedRequests: costs.length === 0 ? null : Math.max(...costs),
     change,
-    related: related
-      .slice(0, RELATED_MAX)
-      .map((one) => ({
-        kind: one.type,
-        subject: one.subject,
-        what: sentence(one.what),
-        failedRequests: one.failed ?? null,
-      })),
+    related: related.slice(0, RELATED_MAX).map((one) => ({
+      kind: one.type,
+      subject: one.subject,
+      what: sentence(one.what),
+      failedRequests: one.failed ?? null,
+    })),
   };
 }
