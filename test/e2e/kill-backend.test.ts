@@ -92,6 +92,9 @@ describe('a dead backend that comes back', () => {
     door = null;
     const back = await startOrigin({ name: 'a', port: dead.port });
     try {
+      // The fast probes end ten seconds after the failure, which a busy machine has used up by here.
+      const json = { health: { intervalMs: 5_000, timeoutMs: 5_000 } };
+      expect((await call('/v1/pools/web', { method: 'PATCH', json })).status).toBe(200);
       const { requests, stop } = startUsers(product.url, 4, 100);
       await waitUntil(() => back.ledger.entries({ on: 'GET /' }).length >= 10);
       await stop();
