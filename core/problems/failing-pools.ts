@@ -16,6 +16,19 @@ export const poolsOfRoute = ({ pool, split = [] }: Config['routes'][number]): st
   ...split.map((part) => part.pool),
 ];
 
+/** Weights are percentages, and their sum may be rounded down. */
+const WHOLE_FROM = 100 - 1e-9;
+
+/** The pools to which a route sends requests while all is well. A fallback pool, or one without a weight, gets none. */
+export const poolsInUse = ({ routes }: Pick<Config, 'routes'>): string[] =>
+  routes.flatMap(({ pool, split = [], forwardAuth }) => {
+    const parts = split.filter(({ weight }) => weight > 0);
+    const hasRest = parts.reduce((sum, { weight }) => sum + weight, 0) < WHOLE_FROM;
+    return [...parts.map((part) => part.pool), hasRest ? pool : undefined, forwardAuth?.pool].filter(
+      (name) => name !== undefined,
+    );
+  });
+
 export const isOfPool = ({ scope, subject }: FailureRun): boolean =>
   scope === 'fetches' || scope === 'most-fetches' || (scope === 'origin' && !subject.includes('/'));
 

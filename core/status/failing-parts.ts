@@ -1,13 +1,14 @@
 // The problems of the pools, routes and URLs whose requests fail. Each is recorded, whatever else fails.
 import { messageOf } from '../events/event.ts';
 import { TOGETHER_MS } from '../problems/alert-rules.ts';
-import { failingPools, isOfPool, poolsOfRoute } from '../problems/failing-pools.ts';
+import { failingPools, isOfPool, poolsInUse, poolsOfRoute } from '../problems/failing-pools.ts';
 import { FAILING_SHOWN, nameOf, subjectOf, UNRECOVERED_MS } from '../problems/failing-urls.ts';
 import {
   FAILURES_MIN,
   type FailureRun,
   isBeyondChance,
   isEstablished,
+  isGrowing,
   lastedUntil,
   type Tally,
 } from '../problems/failure-runs.ts';
@@ -29,15 +30,16 @@ export const routedPools = (inputs: StatusInputs): string[] => [
 const routeIdsOf = (pool: string, inputs: StatusInputs): string[] =>
   routesOf(inputs).flatMap((route) => (poolsOfRoute(route).includes(pool) ? route.id : []));
 
-/** No request will show the recovery of a pool or route that was removed. */
-export function configuredRuns({ recorded, pools }: StatusInputs): readonly FailureRun[] {
+/** No request will show the recovery of a route that was removed, or of a pool that is out of use. */
+export function configuredRuns({ recorded, pools, nowMs }: StatusInputs): readonly FailureRun[] {
   const runs = recorded?.runs ?? [];
   if (pools.type === 'silent') return runs;
   const { config } = pools.value;
   const routes = new Set(['', ...config.routes.map(({ id }) => id)]);
+  const inUse = poolsInUse(config);
   return runs.filter((run) =>
     isOfPool(run)
-      ? Object.hasOwn(config.pools, run.subject)
+      ? inUse.includes(run.subject) || (Object.hasOwn(config.pools, run.subject) && isGrowing(run, nowMs))
       : !['url', 'route', 'pages'].includes(run.scope) || routes.has(run.subject),
   );
 }

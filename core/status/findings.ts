@@ -6,6 +6,7 @@ import type { Check } from '../events/catalogue.ts';
 import { definitionOf } from '../events/event.ts';
 import { isInRotation } from '../origins/in-rotation.ts';
 import { LASTING_MS, TOGETHER_MS } from '../problems/alert-rules.ts';
+import { poolsInUse } from '../problems/failing-pools.ts';
 import { hasRun } from '../problems/failing-urls.ts';
 import { ATTEMPTS_INTERVAL_MS, type FailureRun, MOST, runOf } from '../problems/failure-runs.ts';
 import { type Finding, isOfRequests, isSame, type ProblemRecord } from '../problems/problem.ts';
@@ -104,9 +105,9 @@ function failingAttemptsOf(subject: string, { runs }: Recorded): FailureRun | un
 }
 
 /** Passive health checks forget failures after some minutes, even if no request has been tried since. */
-function isUntried({ type, subject }: ProblemRecord, { pools }: Config, recorded: Recorded): boolean {
+function isUntried({ type, subject }: ProblemRecord, config: Config, recorded: Recorded): boolean {
   const [name = '', id] = subject.split('/');
-  const pool = getOwn(pools, name);
+  const pool = poolsInUse(config).includes(name) ? getOwn(config.pools, name) : undefined;
   const isPassive =
     type === 'backend-failing' || (!pool?.health && (type === 'backend-down' || type === 'pool-down'));
   const isInUse = pool?.backends.some((one) => isInRotation(one) && (id ?? one.id) === one.id) ?? false;

@@ -8,7 +8,14 @@ import type { ObjectFault } from '../../../tools/cost/meter/world-protocol.ts';
 import { wordOf } from '../harm/generate/audience.ts';
 import { generateSite } from '../harm/generate/generate-site.ts';
 import { times } from '../harm/generate/traits.ts';
-import { type ApiCall, isWithin, type Site, type Visit, WEBHOOK_URL } from '../harm/model/site.ts';
+import {
+  type ApiCall,
+  type Fault,
+  isWithin,
+  type Site,
+  type Visit,
+  WEBHOOK_URL,
+} from '../harm/model/site.ts';
 import { openNodePlayer, type Player } from '../harm/run.ts';
 import {
   A,
@@ -26,6 +33,10 @@ import {
 } from './sites.ts';
 
 const SLOW = { tags: ['slow'] };
+const TWO_POOLS = { web: { backends: BACKENDS.slice(0, 1) }, other: { backends: BACKENDS.slice(1) } };
+const splitOf = (weight: number) => ({
+  routes: [{ id: 'site', pool: 'web', split: [{ pool: 'other', weight }] }],
+});
 
 let player: Player;
 beforeAll(async () => {
@@ -481,6 +492,36 @@ describe('silence', SLOW, () => {
       },
     );
     expect(alerts.map(({ state, subject }) => `${state} ${subject}`)).toEqual(['began old', 'ended old']);
+  });
+
+  it.for<[string, Fault['effect'], Partial<Story['config']>, ApiCall[]]>([
+    [
+      'that a route has left',
+      500,
+      { routes: [{ id: 'site', pool: 'other' }] },
+      [patchAt(60, { routes: ROUTES })],
+    ],
+    [
+      'that is dead, and that a route has left',
+      'killed',
+      { routes: [{ id: 'site', pool: 'other' }] },
+      [patchAt(60, { routes: ROUTES })],
+    ],
+    ['whose weight was taken away', 500, splitOf(50), [patchAt(60, splitOf(0))]],
+    ['that was a fallback', 503, {}, []],
+  ])('does not hold the alert of a pool %s', async ([, effect, config, calls]) => {
+    const isFallback = calls.length === 0;
+    const web = { ...TWO_POOLS.web, ...(isFallback && { fallbackPool: 'other' }) };
+    const { alerts, naming, statuses } = await play({
+      config: { pools: { ...TWO_POOLS, web }, ...config },
+      faults: [...faultsOf(effect, ALWAYS, [B]), ...(isFallback ? faultsOf('killed', span(0, 60), [A]) : [])],
+      untilMs: 130_000,
+      calls: [...calls, statusAt(600)],
+    });
+    const keysOf = (state: string) =>
+      alerts.flatMap((one) => (one.state === state ? one.subject : [])).sort();
+    expect(naming('other')).toBeDefined();
+    expect([keysOf('ended'), statuses[0]?.problems]).toEqual([keysOf('began'), []]);
   });
 
   it('does not hide a checkout that fails every 15 minutes', async () => {

@@ -1,6 +1,7 @@
 // Runs of failures begin with the failures, whatever came before, and end with them.
 import { describe, expect, it } from 'vitest';
-import { failingPools } from '../../../../core/problems/failing-pools.ts';
+import { routeSchema } from '../../../../core/config/schema/route-schema.ts';
+import { failingPools, poolsInUse } from '../../../../core/problems/failing-pools.ts';
 import { keepFailing } from '../../../../core/problems/failing-urls.ts';
 import {
   currentRuns,
@@ -192,3 +193,17 @@ it.each([
     expect(pools.map(({ some, most }) => some && most !== undefined)).toEqual(expected);
   },
 );
+
+it.each<[object, string[]]>([
+  [{ pool: 'a', mirror: { pool: 'b' } }, ['a']],
+  [{ pool: 'a', forwardAuth: { pool: 'b', path: '/' } }, ['a', 'b']],
+  [{ pool: 'a', split: [{ pool: 'b', weight: 0 }] }, ['a']],
+  [{ pool: 'a', split: [{ pool: 'b', weight: 99.9 }] }, ['b', 'a']],
+  [
+    { pool: 'a', split: [33.3, 33.4, 33.3].map((weight, i) => ({ pool: `b${i}`, weight })) },
+    ['b0', 'b1', 'b2'],
+  ],
+  [{ respond: { status: 200 } }, []],
+])('the route %j uses the pools %j', (route, pools) => {
+  expect(poolsInUse({ routes: [routeSchema.parse({ id: 'site', ...route })] })).toEqual(pools);
+});
