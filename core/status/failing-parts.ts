@@ -98,13 +98,16 @@ export function urlProblems(
   commands: Commands,
 ): Problem[] {
   const shown = failing.filter((run) => run !== named).slice(0, FAILING_SHOWN);
+  const broken = failingPools(configuredRuns(inputs), inputs.nowMs).map(({ name }) => name);
   return failing.map((run) => {
     const { subject, url, endpoint, failed, since, isStale, spared } = run;
     const where = `${url === undefined ? 'on route' : 'for'} ${plain(nameOf(run))}`;
     const rest = `${spared ? ', apart from one URL that works' : ''}${isStale ? ': visitors get stale pages' : ''}`;
     const whatWith = (example: string) =>
       `${failed} of ${requestsOf(run)} requests ${where}${example} failed${rest}`;
-    const route = routesOf(inputs).find(({ id }) => id === subject);
+    const pools = routesOf(inputs).flatMap((route) => (route.id === subject ? poolsOfRoute(route) : []));
+    // The URLs of a split route go with the alert of the pool that fails.
+    const failingOwn = pools.filter((name) => broken.includes(name));
     return {
       kind: 'url-failing',
       severity: 'warning',
@@ -119,7 +122,11 @@ export function urlProblems(
       event: null,
       isHidden: !shown.includes(run),
       // Alerts leave the deployment, so they get no example, whose id may be a token.
-      record: { ...recordOf(run, inputs), what: whatWith(''), pools: route ? poolsOfRoute(route) : [] },
+      record: {
+        ...recordOf(run, inputs),
+        what: whatWith(''),
+        pools: failingOwn.length > 0 ? failingOwn : pools,
+      },
     };
   });
 }

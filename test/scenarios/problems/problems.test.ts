@@ -377,6 +377,19 @@ describe('one alert', SLOW, () => {
     expect(messages.length).toBeLessThan(5);
   });
 
+  it('is sent for a broken canary, and names the URLs of its route', async () => {
+    const { alerts, naming } = await play({
+      config: { pools: TWO_POOLS, ...splitOf(40) },
+      faults: faultsOf(500, span(10, 999), [B]),
+      rate: 2,
+      untilMs: 130_000,
+    });
+    expect([alerts, naming('https://shop.test/')]).toMatchObject([
+      [{ subject: 'other' }],
+      { subject: 'other' },
+    ]);
+  });
+
   it('names a checkout that is 2 % of the traffic, without its id or query', async () => {
     const visit = (i: number) => i % 50 === 0 && failing(`/checkout/${7_000 + i}?card=1234`, span(0, 90));
     const config = { accessLog: { query: ['card'] } };
