@@ -13,7 +13,7 @@ import {
   TRAIL_MS,
 } from '../problems/alert-rules.ts';
 import { FAILING_SHOWN } from '../problems/failing-urls.ts';
-import { isActive, isFoundByCheck, isSame, type ProblemRecord } from '../problems/problem.ts';
+import { isActive, isFoundByCheck, isOfRequests, isSame, type ProblemRecord } from '../problems/problem.ts';
 import { isFuture } from '../time/clock-steps.ts';
 
 export interface Groups {
@@ -37,6 +37,8 @@ export interface Step {
 }
 
 const UPDATE_GAP_MS = 20_000;
+/** Failures that span less show no sign of lasting, and must not turn a warning into a page. */
+const BURST_MS = 5_000;
 /** In a long outage, one URL after another turns out to fail. This is Alertmanager's `group_interval`. */
 const URL_GAP_MS = 300_000;
 
@@ -48,6 +50,7 @@ export function nextAnnouncement({ open, closing }: Groups, nowMs: number): Step
   const goesAlong = (one: ProblemRecord) =>
     isGrouped(one, first) &&
     isActive(one, nowMs) &&
+    !isBurst(one) &&
     (dueAt(one) ?? Infinity) <= lastingAt(one, nowMs) + (isCurrent(one, nowMs) ? UPDATE_GAP_MS : 0);
   const fresh = first.joined ? [] : leadersFirst(open.filter((one) => one === first || goesAlong(one)));
   const [worst = first] = fresh;
@@ -167,6 +170,9 @@ const isGrouped = (a: ProblemRecord, b: ProblemRecord): boolean =>
 
 const isCurrent = (problem: ProblemRecord, nowMs: number): boolean =>
   nowMs - lastingAt(problem, nowMs) < 2 * LASTING_MS;
+
+const isBurst = ({ type, turnSince, lastAt }: ProblemRecord): boolean =>
+  isOfRequests(type) && lastAt - turnSince < BURST_MS;
 
 const isUrlInOutage = ({ type }: ProblemRecord, leader: ProblemRecord): boolean =>
   type === 'url-failing' && rankOf(leader) === OUTAGE_RANK;

@@ -76,6 +76,14 @@ it.each<[string, Fault[], string[]]>([
     ['15 began web +web', '120 ended web -web'],
   ],
   [
+    'nor does a burst of errors',
+    [
+      [0, 100, url('a')],
+      [10, 70, 'high-error-ratio traffic', { lastAt: 12_000 }],
+    ],
+    ['15 began /a +/a', '120 ended /a -/a'],
+  ],
+  [
     'pools share no alert',
     [
       [0, 50, OUTAGE],
