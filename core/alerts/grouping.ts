@@ -199,16 +199,13 @@ function announceAt(problem: ProblemRecord, nowMs: number): number | null {
   return overAt === null && !isFoundByCheck(type) ? due : null;
 }
 
-/** A URL waits longer if it is rarely requested, or only one more of a pool that fails as a whole. */
-function updateAt(
-  leader: ProblemRecord,
-  { type, gapMs = 0 }: ProblemRecord,
-  open: readonly ProblemRecord[],
-): number {
+/** In an outage, a URL waits longer if it is rarely requested, or only one more of a pool that fails as a whole. */
+function updateAt(leader: ProblemRecord, problem: ProblemRecord, open: readonly ProblemRecord[]): number {
+  const { type, gapMs = 0 } = problem;
   const types = membersOf(leader, open).map((one) => one.type);
   const isOneOfMany =
     types.includes('pool-failing') && types.filter((one) => one === type).length >= FAILING_SHOWN;
-  const canWait = type === 'url-failing' && (gapMs > LASTING_MS || isOneOfMany);
+  const canWait = isUrlInOutage(problem, leader) && (gapMs > LASTING_MS || isOneOfMany);
   return (leader.sentAt ?? 0) + (canWait ? URL_GAP_MS : UPDATE_GAP_MS);
 }
 

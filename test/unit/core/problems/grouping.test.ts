@@ -162,7 +162,15 @@ it.each<[string, Fault[], string[]]>([
     ['15 began web +web', '315 update web +/a +web', '420 ended web -web -/a -/b'],
   ],
   [
-    'so does the fourth URL of a failing pool',
+    'but not in the alert of a backend',
+    [
+      [0, 400, A],
+      [40, 400, url('a'), { gapMs: 20_000 }],
+    ],
+    ['25 began web/a +web/a', '55 update web/a +/a +web/a', '420 ended web/a -web/a -/a'],
+  ],
+  [
+    'the fourth URL of a failing pool waits too',
     [
       [0, 200, OUTAGE],
       [0, 200, url('a')],
