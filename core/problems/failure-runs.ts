@@ -138,7 +138,8 @@ function withPage(runs: Map<string, FailureRun>, { url = '', ...sample }: Sample
         one.scope === 'url' &&
         one.subject === subject &&
         one.since >= run.since &&
-        one.lastAt <= run.lastAt &&
+        // The successes of a busy URL can keep the last failures of others out of the run.
+        one.lastAt - run.lastAt < LASTING_MS &&
         2 * one.failed < run.failed
       )
         runs.set(key, { ...one, isOutageOver: true });

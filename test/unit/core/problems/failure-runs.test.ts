@@ -164,6 +164,13 @@ describe('silence', () => {
     ]);
   });
 
+  it('ends the URLs that failed a moment after a busy one had recovered, but none that fails on', () => {
+    const outage = [10, 40].flatMap((second) => ['/', '/a', '/b'].flatMap((url) => page(second, url, 9)));
+    const busy = page(41, '/', 0).map((one) => ({ ...one, requests: 20 }));
+    const later = [...busy, ...page(42, '/a', 1), ...page(55, '/b', 1), ...page(60, '/', 0)];
+    expect(runsAfter([...outage, ...later], 200).flatMap(({ url }) => url ?? [])).toEqual(['/b']);
+  });
+
   it('shows that all pages fail beside one URL that works, but not beside two', () => {
     const beside = (...working: string[]) => {
       const samples = [...'abcde'].flatMap((name, i) => [
