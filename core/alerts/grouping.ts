@@ -56,7 +56,7 @@ export function nextAnnouncement({ open, closing }: Groups, nowMs: number): Step
   const [worst = first] = fresh;
   const known = first.joined
     ? [...open, ...closing].find((one) => membersOf(one, [first]).length > 0)
-    : leaderFor(worst, open, nowMs);
+    : leaderFor(worst, [...closing, ...open], nowMs);
   const announced = known?.announced ?? nameOf(worst, { open, closing });
   const joined = { type: announced.type, subject: announced.subject };
   const heldUntil = known && !first.joined ? updateAt(known, first, open) : nowMs;
@@ -177,15 +177,19 @@ const isBurst = ({ type, turnSince, lastAt }: ProblemRecord): boolean =>
 const isUrlInOutage = ({ type }: ProblemRecord, leader: ProblemRecord): boolean =>
   type === 'url-failing' && rankOf(leader) === OUTAGE_RANK;
 
-/** An update pages nobody who has acknowledged the alert, so a worse or much later problem does not join it. */
-const leaderFor = (problem: ProblemRecord, open: readonly ProblemRecord[], nowMs: number) =>
-  open.findLast(
+/**
+ * An update pages nobody who has acknowledged the alert, so a worse or much later problem does not join it. One that
+ * began with an outage joins its alert even if it is found only after the recovery.
+ */
+const leaderFor = (problem: ProblemRecord, all: readonly ProblemRecord[], nowMs: number) =>
+  all.findLast(
     (one) =>
       one.announced &&
-      isActive(one, nowMs) &&
+      (isActive(one, nowMs) || (rankOf(one) === OUTAGE_RANK && problem.turnSince <= one.lastAt)) &&
       isGrouped(one, problem) &&
       rankOf(one) >= rankOf(problem) &&
-      (problem.turnSince - one.turnSince <= TOGETHER_MS || isUrlInOutage(problem, one)),
+      (problem.turnSince - one.turnSince <= TOGETHER_MS ||
+        (isActive(one, nowMs) && isUrlInOutage(problem, one))),
   );
 
 /** Null unless the problem is known to last until it is due. */

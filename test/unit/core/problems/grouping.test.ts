@@ -137,6 +137,15 @@ it.each<[string, Fault[], string[]]>([
     ],
   ],
   [
+    'one that is found after the end of its outage pages nobody again',
+    [
+      [0, 100, OUTAGE],
+      [0, 150, A],
+      [125, 150, B, { since: 0, lastAt: 100_000 }],
+    ],
+    ['15 began web +web +web/a', '125 update web +web/b +web/a', '170 ended web -web -web/b -web/a'],
+  ],
+  [
     'one without requests keeps the alert open',
     [
       [0, 50, A],
