@@ -214,3 +214,12 @@ it.each<[object, string[]]>([
 ])('the route %j uses the pools %j', (route, pools) => {
   expect(poolsInUse({ routes: [routeSchema.parse({ id: 'site', ...route })] })).toEqual(pools);
 });
+
+it("counts a pool's errors by what its clients saw, and takes no route for a pool", () => {
+  const samples = [
+    sample(0, 20, 20, { scope: 'fetches', subject: 'web' }),
+    sample(0, 9, 9, { scope: 'origin', subject: 'web' }),
+    sample(0, 9, 9, { scope: 'route', subject: 'site' }),
+  ];
+  expect(failingPools(withSamples([], samples, 0), 0)).toMatchObject([{ name: 'web', some: { failed: 9 } }]);
+});

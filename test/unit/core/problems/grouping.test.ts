@@ -108,6 +108,53 @@ it.each<[string, Fault[], string[]]>([
     ['25 began web/a +web/a', '90 began web/b +web/b', '170 ended web/b -web/b', '220 ended web/a -web/a'],
   ],
   [
+    'so is a later backend in an outage',
+    [
+      [0, 200, OUTAGE],
+      [100, 150, A],
+    ],
+    ['15 began web +web', '125 began web/a +web/a', '170 ended web/a -web/a', '220 ended web -web'],
+  ],
+  [
+    'and one that begins after the end of an outage',
+    [
+      [0, 20, OUTAGE],
+      [0, 100, url('a')],
+      [30, 100, A],
+    ],
+    [
+      '15 began web +web +/a',
+      '55 began web/a +web/a',
+      '110 update web -web +/a',
+      '120 ended web -web -/a',
+      '120 ended web/a -web/a',
+    ],
+  ],
+  [
+    'one that waits for an update goes to its own alert',
+    [
+      [0, 300, 'backend-failing shop/a'],
+      [100, 200, A],
+      [125, 200, url('a')],
+    ],
+    [
+      '25 began shop/a +shop/a',
+      '125 began web/a +web/a',
+      '145 update web/a +/a +web/a',
+      '220 ended web/a -web/a -/a',
+      '320 ended shop/a -shop/a',
+    ],
+  ],
+  [
+    'one whose last failure is recent goes along, and not one that has long been silent',
+    [
+      [20, 100, OUTAGE],
+      [0, 100, A, { lastAt: 20_000 }],
+      [-20, 100, B, { lastAt: 0 }],
+    ],
+    ['35 began web +web +web/a', '120 ended web -web -web/a'],
+  ],
+  [
     'a worse one is an alert',
     [
       [0, 200, A],
