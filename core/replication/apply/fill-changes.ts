@@ -23,7 +23,9 @@ export function affectsCachedCopies({ state, store }: Step, { t }: ApplyPoint, f
   if (!isRefreshOf(own, fill, t, limits)) return true;
   const displaced = rows.filter((row) => row !== own && isFresh(row) && displaces(fill, row));
   if (!isFresh(own) && displaced.length === 0) return false;
-  return !isRenewalOf(own, fill, t, limits) || displaced.some((row) => !displaces(own, row));
+  // A variant that was stored after this one has left new copies, which this one has not ended yet.
+  const wasDisplaced = (row: Row) => row.writtenAt < own.writtenAt && displaces(own, row);
+  return !isRenewalOf(own, fill, t, limits) || !displaced.every(wasDisplaced);
 }
 
 /**

@@ -122,6 +122,8 @@ describe('copies end with', () => {
     ['a new tag', {}, { tags: ['red'] }],
     ['a new Vary', {}, varying('cookie', 'user=1')],
     ['the end of Vary', themed('dark'), {}],
+    ['a reload that restores Vary', themed('dark'), {}, themed('dark')],
+    ['a reload that ends Vary again', {}, themed('dark'), {}],
     ['another Vary', themed('dark'), varying('x-device', 'phone')],
     ['other names in the key', {}, { keyParts: [['x-a', '1']] }],
     ['the return from a fallback pool', { keyParts: withFallback([], 'spare') }, {}],
