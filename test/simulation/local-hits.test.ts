@@ -12,7 +12,7 @@ import { purgeOf } from '../../tools/cost/measure/purge-target.ts';
 import { startMeter, TOKEN } from '../../tools/cost/measure/testbed.ts';
 import { CACHE_MS } from '../../tools/cost/meter/geography.ts';
 import type { WorldResult, WorldRun, WorldTarget } from '../../tools/cost/meter/world-protocol.ts';
-import { bundleWorld, VARIANT_MUTANT } from './purges/edge-mutants.ts';
+import { bundleWorld, EXPIRY_MUTANT, VARIANT_MUTANT } from './purges/edge-mutants.ts';
 
 /** Isolates: one beside the shard, and two in Sydney. */
 const [HOME, FAR, NEIGHBOR] = [0, 1, 2];
@@ -151,6 +151,31 @@ describe('a data center', () => {
       );
     await play('remote 1', bundle);
     await play('local 0', await bundleWorld(join(scratch, 'mutant'), [VARIANT_MUTANT]));
+  });
+
+  it('drops a copy that has outlived its row before a write, which a mutant does not', async () => {
+    // The row is kept for a day, and the copy for the stale window that is set later. Further fills remove expired rows.
+    const longer = { ...SITE, routeDefaults: { cache: { staleWhileRevalidateSeconds: 604_800 } } };
+    const fills = Array.from({ length: 40 }, (_, n): Step => [86_500 + n / 10, HOME, get(`other${n}`)]);
+    const play = (expected: string, world: Bundle) =>
+      check(
+        SITE,
+        [
+          [0, HOME, SHORT],
+          // A write makes the shard persist its rows, and only those are scanned for expiry.
+          [0.5, HOME, { ...get('form'), method: 'POST' }],
+          [1, HOME, put(longer)],
+          [8, FAR, SHORT, 'remote 0'],
+          ...fills,
+          [86_510, HOME, { ...SHORT, method: 'POST' }],
+          [86_520, FAR, get('first')],
+          [86_521, FAR, SHORT, expected],
+        ],
+        {},
+        world,
+      );
+    await play('remote 1', bundle);
+    await play('local 0', await bundleWorld(join(scratch, 'expiry'), [EXPIRY_MUTANT]));
   });
 
   it('serves a stale copy, and refreshes it once for everybody', async () => {

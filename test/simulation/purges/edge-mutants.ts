@@ -97,6 +97,14 @@ export const VARIANT_MUTANT: Mutant = {
   replace: 'false',
 };
 
+/** The simulator cannot show this one, since its copies never outlive their rows. */
+export const EXPIRY_MUTANT: Mutant = {
+  name: 'the expiry of a response is no change',
+  file: 'core/replication/apply/apply-removal.ts',
+  find: 'isKvEntryKey(row.key) && isAgeKnown(step, row)',
+  replace: '!isKvEntryKey(row.key) || isAgeKnown(step, row)',
+};
+
 /** Throws if an edit does not fit its file, or the file is not part of the Worker. */
 export async function bundleWorld(folder: string, edits: readonly Edit[]): Promise<Bundle> {
   const unused = new Set(edits);

@@ -41,12 +41,6 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'the expiry of a response is no change',
-    file: `${R}apply/apply-removal.ts`,
-    find: 'isKvEntryKey(row.key) && isAgeKnown(step, row)',
-    replace: '!isKvEntryKey(row.key) || isAgeKnown(step, row)',
-  },
-  {
     name: 'an eviction is no change',
     file: `${R}apply/apply-removal.ts`,
     find: "command.type === 'evict' || (",
