@@ -6,6 +6,7 @@ import { encodeStored, freshMsOf } from '../../../../core/cache/stored-response.
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import type { SelectingFields } from '../../../../core/http/caching/vary.ts';
 import { formatHttpDate } from '../../../../core/http/http-date.ts';
+import type { Value } from '../../../../core/replication/state/commands.ts';
 import { httpEntryKey } from '../../../../core/sharding/entry-key.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
 import { fill, Solo } from '../../../support/solo.ts';
@@ -17,6 +18,8 @@ interface Fetched {
   readonly headers?: Record<string, string>;
   readonly status?: number;
   readonly body?: string;
+  /** The hash of the only chunk, which takes the place of `body`. */
+  readonly chunk?: string;
   readonly tags?: readonly string[];
   readonly keyParts?: SelectingFields;
   readonly afterMs?: number;
@@ -31,6 +34,7 @@ function isChange(...responses: readonly Fetched[]): boolean {
     headers,
     status = 200,
     body = 'page',
+    chunk,
     tags = [],
     keyParts = [],
     afterMs = 5_000,
@@ -52,7 +56,12 @@ function isChange(...responses: readonly Fetched[]): boolean {
     );
     if (decision.type !== 'storable') throw new Error(decision.reason);
     const meta = encodeStored({ ...decision.stored, sentAt: now });
-    const value = { meta, body: { type: 'inline', bytes: new TextEncoder().encode(body) } } as const;
+    const bytes = new TextEncoder().encode(body);
+    if (chunk) solo.request({ type: 'stage', hash: chunk, bytes });
+    const value: Value = {
+      meta,
+      body: chunk ? { type: 'chunks', hashes: [chunk], bytes: bytes.length } : { type: 'inline', bytes },
+    };
     before = solo.read(KEY).changedT;
     const command = fill(KEY, meta, solo.takeToken(KEY), {
       value,
@@ -80,6 +89,7 @@ const MODIFIED = { 'last-modified': formatHttpDate(0) };
 describe('copies outlast', () => {
   it.each<[string, ...Fetched[]]>([
     ['a reload', {}, {}],
+    ['the reload of a large body', { chunk: 'a' }, { chunk: 'a' }],
     ['a reload with cookies', {}, { request: { cookie: 'a=1', 'user-agent': 'other' } }],
     ['headers in another order', { headers: { a: '1', b: '2' } }, { headers: { b: '2', a: '1' } }],
     ['a new trace', {}, { headers: { 'cf-ray': '1', 'x-request-id': '1', 'x-amzn-requestid': '1' } }],
@@ -91,6 +101,11 @@ describe('copies outlast', () => {
       themed('light'),
       { ...themed('dark'), body: 'new', afterMs: 57_000 },
     ],
+    [
+      'a further variant that differs in one of two headers',
+      { request: { a: '1', b: '1' }, headers: { vary: 'a, b' } },
+      { request: { a: '1', b: '2' }, headers: { vary: 'a, b' } },
+    ],
     ['a further language', spoken('de', 'de'), spoken('fr,de;q=0.5', 'fr')],
     ['a further key', { keyParts: [['x-a', '1']] }, { keyParts: [['x-a', '2']], body: 'new' }],
     ['another route', { keyParts: [['route:', 'a']] }, { ...themed('dark'), keyParts: [['route:', 'b']] }],
@@ -98,10 +113,15 @@ describe('copies outlast', () => {
     ['a coding for other clients', { headers: { vary: 'accept-encoding' } }, coded('gzip')],
     [
       'a better coding with the same tag',
-      coded('gzip', { etag: '"1-gzip"', 'content-length': '4' }),
+      coded('gzip', { etag: '"1-gzip"', 'content-length': '4', 'accept-ranges': 'bytes' }),
       coded('br', { etag: '"1-br"' }),
     ],
     ['a better coding with the same date', coded('gzip', MODIFIED), coded('br', MODIFIED)],
+    [
+      'a better coding that drops the tag',
+      coded('gzip', { ...MODIFIED, etag: '"1"' }),
+      coded('br', MODIFIED),
+    ],
     ['the reload of the better coding', coded('gzip'), coded('br'), coded('br')],
     ['a refresh among stale codings', coded('gzip'), coded('br'), { ...coded('gzip'), afterMs: 70_000 }],
   ])('%s', (_, ...responses) => expect(isChange(...responses)).toBe(false));
@@ -114,6 +134,7 @@ describe('copies end with', () => {
       { headers: { etag: '"1"' } },
       { headers: { etag: '"1"' }, body: 'pagE' },
     ],
+    ['a large body of the same length', { chunk: 'a' }, { chunk: 'b' }],
     ['a shorter body', {}, { body: 'pag' }],
     ['another status', {}, { status: 404 }],
     ['a new header', {}, { headers: { 'content-security-policy': 'sandbox' } }],
@@ -124,6 +145,7 @@ describe('copies end with', () => {
     ['the end of Vary', themed('dark'), {}],
     ['a reload that restores Vary', themed('dark'), {}, themed('dark')],
     ['a reload that ends Vary again', {}, themed('dark'), {}],
+    ['a refresh that restores Vary', themed('dark'), {}, { ...themed('dark'), afterMs: 57_000 }],
     ['another Vary', themed('dark'), varying('x-device', 'phone')],
     ['other names in the key', {}, { keyParts: [['x-a', '1']] }],
     ['the return from a fallback pool', { keyParts: withFallback([], 'spare') }, {}],

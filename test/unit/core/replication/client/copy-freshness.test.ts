@@ -182,6 +182,7 @@ describe('the list of changes', () => {
     const shared = read(OTHER, renewals.sharedChangesFrom('g'));
     expect(shared.changes?.list).toHaveLength(256);
     const late = new CopyFreshness();
+    expect(late.sharedChangesFrom('g')).toBe(0);
     for (const one of [renewals, late, late]) one.recordRead('g', shared, shared.bookmark, 9_000, true);
     expect([renewals, late].map((one) => one.isUnchanged(copy))).toEqual([true, false]);
     late.recordRead('g', read(OTHER, late.lastSeenChangeAt('g')), shared.bookmark, 9_000);
