@@ -31,7 +31,7 @@ export const DEFAULT_LIMITS = {
   isDiskShort: false,
   /** Most rows of one key. The primary logs it with each fill (primary/variant-limit.ts). */
   variantsMax: 64,
-  /** How many changed keys and scopes a replica remembers for edges (copies). One purge may name 4,000. */
+  /** How many changed keys and scopes a replica remembers for edges (copies). One purge may name 4,000, before rewrites. */
   changesMax: 8_192,
   /** Most stamps of purges. A purge beyond it must be tried again later. */
   invalidationsMax: 50_000,
