@@ -190,6 +190,7 @@ describe('a purge', () => {
     change(file, '"1"');
     await run(file.path);
     await read(file, [7, 99], { edge: 1 });
+    await untilStored(file);
     expect(await read(file)).toContain('; hit');
   });
 
