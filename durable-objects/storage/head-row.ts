@@ -38,7 +38,7 @@ export type HeadRow = {
   notedT: number;
   /** JSON; null before any readmission. */
   incarnations: string | null;
-  /** JSON; null if no list of changes is kept. */
+  /** JSON (change-store.ts); null if no list of changes is kept. */
   changes: string | null;
 };
 
@@ -76,6 +76,5 @@ export function headFromRow(row: HeadRow, log: LogEnds, facts: HeadFacts): Durab
     changedT: row.notedT === appliedT ? row.changedT : appliedT,
     clockT: row.notedT === appliedT ? row.clockT : appliedT,
     incarnations: row.incarnations === null ? [] : JSON.parse(row.incarnations),
-    ...(row.changes && { changes: JSON.parse(row.changes) }),
   };
 }

@@ -25,6 +25,7 @@ import type {
 } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { isKvEntryKey } from '../../core/sharding/entry-key.ts';
+import { ChangeStore } from './change-store.ts';
 import { ChunkTable } from './chunk-table.ts';
 import { DedupeTable } from './dedupe-table.ts';
 import { kvEntriesAfter, kvEntriesFrom } from './entries-after.ts';
@@ -41,6 +42,7 @@ export class SqliteStore implements ReplicaStore {
   readonly #sql: SqlStorage;
   readonly #log: LogTable;
   readonly #chunks: ChunkTable;
+  readonly #changes: ChangeStore;
   #rows: RowTable;
   #dedupe: DedupeTable;
   #invalidations: InvalidationTable;
@@ -59,6 +61,7 @@ export class SqliteStore implements ReplicaStore {
     this.#log = new LogTable(sql);
     this.#rows = new RowTable(sql);
     this.#chunks = new ChunkTable(sql);
+    this.#changes = new ChangeStore(sql);
     this.#dedupe = new DedupeTable(sql);
     this.#invalidations = new InvalidationTable(sql);
     this.#records = new RecordTable(sql);
@@ -81,7 +84,11 @@ export class SqliteStore implements ReplicaStore {
     const timedFrom = Number(readFact(this.#sql, 'timedFrom') ?? 0);
     const etagLeadMs = Number(readFact(this.#sql, 'etagLeadMs') ?? 0);
     const head = headFromRow(row, this.#log.ends(), { isInstalling, forsaken, aheadMs, timedFrom });
-    return etagLeadMs > 0 ? { ...head, etagLeadMs } : head;
+    return {
+      ...head,
+      ...(etagLeadMs > 0 && { etagLeadMs }),
+      ...(row.changes && { changes: this.#changes.read(row.changes) }),
+    };
   }
 
   maintenance(): MaintenanceRecord | null {
@@ -408,7 +415,7 @@ export class SqliteStore implements ReplicaStore {
       head.clockT,
       head.appliedT,
       head.incarnations.length === 0 ? null : JSON.stringify(head.incarnations),
-      head.changes ? JSON.stringify(head.changes) : null,
+      head.changes ? this.#changes.write(head.changes) : null,
     );
   }
 

@@ -68,8 +68,11 @@ export function restoreChanges(
 
 /** The changes after the one at `seenT`, or all that are remembered if that one is not. Undefined if none is newer. */
 export function changesAfter({ head, recentChanges }: ReplicaState, seenT: number): ChangeList | undefined {
-  if (seenT >= head.changedT) return undefined;
-  const { afterT, list } = recentChanges;
+  return seenT >= head.changedT ? undefined : changesFrom(recentChanges, seenT);
+}
+
+/** The part of a list after the change at `seenT`, or all of it if that change is not listed. */
+export function changesFrom({ afterT, list }: ChangeList, seenT: number): ChangeList {
   const seen = list.findLastIndex(([t]) => t === seenT);
   return { afterT: seen < 0 ? afterT : seenT, list: list.slice(seen + 1) };
 }
