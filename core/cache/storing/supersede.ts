@@ -7,6 +7,7 @@ import { haveSameNames, isSameSelection } from '../../http/caching/vary.ts';
 import { isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import { withFallback } from '../fallback.ts';
 import type { CachePolicy } from '../policy.ts';
+import { credentialsOf } from '../request-credentials.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { hasOnlyRouteTtl } from '../sharing-rule.ts';
@@ -82,19 +83,24 @@ export function decideSuperseding(
  * confirmation would repeat a GET that may have an effect.
  */
 export function needsConfirmation(stored: StoredResponse, policy: CachePolicy): boolean {
-  if (!stored.mayBePersonal && !isPerCookie(stored)) return true;
+  if (!stored.mayBePersonal && !isPerUser(stored)) return true;
   return !stored.alwaysValidate && (hasTtl(stored) || staleUseMs(stored, policy) > 0);
 }
 
 /**
- * False if the confirmation would carry a user's cookies to an origin that has not declared the GET cacheable. It might
- * act on that user's session, so the stale response is dropped instead.
+ * False if the confirmation would carry a user's cookies or credentials to an origin that has not declared the GET
+ * cacheable. It might act on that user's session, so the stale response is dropped instead.
  */
 export const isSafeToConfirm = (stored: StoredResponse, policy: CachePolicy): boolean =>
-  !isPerCookie(stored) || !hasOnlyRouteTtl(stored, policy);
+  !isPerUser(stored) || !hasOnlyRouteTtl(stored, policy);
 
-const isPerCookie = ({ vary, keyParts }: StoredResponse): boolean =>
-  [...vary, ...keyParts].some(([name, value]) => /^cookie(:|$)/.test(name) && value);
+/** True if a user's cookie or credential selects the response, and so would be sent again with its confirmation. */
+function isPerUser({ vary, keyParts, credentialsHash }: StoredResponse): boolean {
+  const sent = [...vary, ...keyParts].flatMap(([name, value]) => (value ? [[name, value] as const] : []));
+  if (sent.some(([name]) => /^cookie(:|$)/.test(name))) return true;
+  // Without the hash, the credential is the route's own.
+  return credentialsHash !== undefined && credentialsOf(sent).headers.length > 0;
+}
 
 /**
  * `exchange` is a request like the one that stored the page (fetcher.ts). True if the origin no longer lets that client
@@ -114,7 +120,7 @@ export function confirmsWithdrawal(
 
 /**
  * For a request that no stored variant or part can serve: the stored page that the origin's response may concern. A
- * stale one comes first, since only that can be withdrawn, and of those one that can be confirmed without cookies.
+ * stale one comes first, since only that can be withdrawn, and of those one that can be confirmed anonymously.
  */
 export function siblingOf(
   request: KeyedRequest,
@@ -124,7 +130,7 @@ export function siblingOf(
   const keyParts = withFallback(request.keyParts, request.fallback ?? null);
   const pages = stored.filter((other) => other.status < 300 && isSameSelection(other.keyParts, keyParts));
   const stale = pages.filter((page) => page.freshUntilAt <= nowMs);
-  return stale.find((page) => !isPerCookie(page)) ?? stale[0] ?? pages[0];
+  return stale.find((page) => !isPerUser(page)) ?? stale[0] ?? pages[0];
 }
 
 /** False if the response is a failure, or is about the request or another pool. */

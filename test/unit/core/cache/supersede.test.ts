@@ -95,6 +95,33 @@ describe('a variant by cookies', () => {
   });
 });
 
+describe.each<[string, Fields, Fields]>([
+  ['Vary', [['vary', 'x-api-key']], []],
+  ['the cache key', [], KEYED.fields],
+])('a variant by a credential in %s', (_, vary, key) => {
+  const policy = { ...POLICY, defaultTtlSeconds: 60 };
+  const variantWith = (...fields: Fields) =>
+    storedOf(exchangeOf(KEYED, 200, [...fields, ...vary], key), policy);
+
+  it("is safe to confirm only with the origin's TTL", () => {
+    expect([variantWith(), variantWith(...FRESH)].map((one) => isSafeToConfirm(one, policy))).toEqual([
+      false,
+      true,
+    ]);
+  });
+
+  it('needs no confirmation if every request revalidates it', () => {
+    expect(needsConfirmation(variantWith(['cache-control', 'max-age=0'], ['etag', '"1"']), policy)).toBe(
+      false,
+    );
+  });
+});
+
+it('is safe to confirm a shared response, since its credential is not sent again', () => {
+  const policy = { ...POLICY, defaultTtlSeconds: 60, shareWithCredentials: true };
+  expect(isSafeToConfirm(storedOf(exchangeOf(KEYED, 200, [['vary', 'accept']]), policy), policy)).toBe(true);
+});
+
 describe('decideSuperseding', () => {
   it.each<[string, Exchange['request'], number, Fields, string]>([
     ['a new version', GET, 200, FRESH, 'replaced'],
