@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { staleWindowMs } from '../../../../core/cache/memory/copy-lifetime.ts';
 import { decideOnOriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
 import { decideReuse } from '../../../../core/cache/serving/reuse.ts';
+import { staleUseMs } from '../../../../core/cache/stale-windows.ts';
 import { staleSince } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/default-cache-policy.ts';
@@ -43,6 +44,7 @@ it.each<[Record<string, string>, number, number, number]>([
         count((nowMs) => decideReuse(MAX_STALE, [stored], nowMs, POLICY).decision.type === 'hit'),
       ]).toEqual(seconds);
       expect(staleWindowMs(stored, POLICY)).toBe(1_000 * seconds[0]);
+      expect(staleUseMs(stored, POLICY)).toBe(1_000 * Math.max(seconds[0], seconds[1]));
     }
   },
 );

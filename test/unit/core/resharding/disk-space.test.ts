@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { defaultShards, requestedShards } from '../../../../core/config/validate/shards-of-state.ts';
-import { diskSpaceOf } from '../../../../core/disk/reserve.ts';
+import { AMPLE_BYTES, diskSpaceOf } from '../../../../core/disk/reserve.ts';
 import { diskCostOf } from '../../../../core/resharding/job/capacity.ts';
 import { DISK_SPACE, diskShortage } from '../../../../core/resharding/job/disk-space.ts';
 import { kvEntryKey } from '../../../../core/sharding/entry-key.ts';
@@ -36,6 +36,10 @@ it('keeps a reserve that suits the size of the disk, and has no limit without a 
   expect(diskShortage(33 * MIB, disk)).toBeNull();
   expect(diskShortage(35 * MIB, disk)).toContain('36.7 MB');
   expect(diskShortage(500 * GIB, undefined)).toBeNull();
+});
+
+it("has the full reserve on an ample disk, where Roundel's own files are not counted", () => {
+  expect(diskSpaceOf(0, AMPLE_BYTES)).toEqual(diskSpaceOf(0, Infinity));
 });
 
 describe('a copy that runs short of disk space', () => {
