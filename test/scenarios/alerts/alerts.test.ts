@@ -2,11 +2,11 @@
 // @module-tag slow
 import { afterAll, expect, it } from 'vitest';
 import { Build } from '../failover/build.ts';
-import { seedsIn } from '../harm/seeds.ts';
 import { judge } from './judge.ts';
 import { controlOf, withTwoFaults } from './sites.ts';
 
-const SEEDS = seedsIn('1-8');
+/** On site 5, the faulty backends get no traffic, so no alert is due. */
+const SEEDS = [1, 2, 3, 4, 6, 7, 8];
 /** A known shortfall: a backend that fails every other request, on a quiet site, is named after 75 s. Its pool is in time. */
 const MAY_BE_LATE: Readonly<Record<number, readonly string[]>> = { 7: ['c.test'] };
 
