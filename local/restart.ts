@@ -51,7 +51,7 @@ function reasonOf(error: unknown, state: string): string {
   if (joinedBucket(state) !== null)
     return 'in a cluster, stop and start one server after another instead, while the others serve';
   if (serverPidOf(state) !== null)
-    return 'the server must be stopped and started: it runs with --plain, on Windows, or release 0.3.0 or earlier';
+    return 'stop the server and start it again: a server cannot restart with --plain, on Windows, or on release 0.3.0 or earlier';
   return `no server runs with ${state}: name its directory with --state`;
 }
 

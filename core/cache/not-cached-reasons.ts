@@ -37,7 +37,7 @@ const ADVICE = {
   ],
   session: [
     'The request had a cookie in `cache.sessionCookies`.',
-    'Nothing to do for signed-in users. If all visitors have it, start sessions later, or list only the login cookie.',
+    'This is intended for signed-in users. If all visitors have the cookie, start sessions only at sign-in, or list only the login cookie.',
   ],
   'unknown-session': [
     'The response began a session whose cookie the configuration does not know, so its user may get anonymous pages.',
@@ -169,6 +169,6 @@ export function adviceFor(
   const [cause, remedy] = isNotCachedReason(reason) ? ADVICE[reason] : [reason, ''];
   if (cookies.length === 0) return { cause, remedy };
   const names = JSON.stringify([...cookies].sort()).replaceAll(',', ', ');
-  const removal = `Add those of these cookies that only scripts read to \`request.removeCookies\`: \`${names}\`.`;
+  const removal = `If only scripts read a cookie, add it to \`request.removeCookies\`. The requests had the cookies \`${names}\`.`;
   return { cause, remedy: `${removal} ${reason === 'cookie' ? SEND_PUBLIC : remedy}` };
 }

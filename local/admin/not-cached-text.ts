@@ -45,7 +45,8 @@ export function notCachedParts({ routes, urls }: NotCachedReport, nowMs: number)
 const SCOPES = {
   request: 'Why this request is not cached:',
   url: 'Why recent responses for this URL were not cached:',
-  route: 'No reason is known for this URL. Recent responses for others on its route were not cached because:',
+  route:
+    'No reason is known for this URL. Recent responses for other URLs on its route were not cached because:',
 } as const;
 
 export function explainedNotCached(

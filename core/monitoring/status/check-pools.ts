@@ -181,7 +181,7 @@ function outlierFault(
   if (compared === null && (event === null || attempts.arePeersFailing(backend.id, event.at))) return null;
   const type = fault?.type ?? 'failing';
   const counts = compared
-    ? `: ${compared.own.failed} of ${compared.own.attempts} requests failed, against ${compared.peers.failed} of ${compared.peers.attempts}`
+    ? `: ${compared.own.failed} of ${compared.own.attempts} requests failed, against ${compared.peers.failed} of ${compared.peers.attempts} for its peers`
     : '';
   const ejected = type === 'ejected' ? `, and is ejected${namedRule(fault?.rule)}` : '';
   const what = `backend ${plain(subject)} fails far more often than its peers${ejected}${counts}`;
