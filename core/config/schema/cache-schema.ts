@@ -114,7 +114,7 @@ export const cacheSchema = z.strictObject({
   graceSeconds: integer(0, 86_400)
     .optional()
     .describe(
-      'While the shard is unreachable, an isolate serves its copies for this many seconds after it last checked them. On ' +
+      'Grace period: while the shard is unreachable, an isolate serves its copies for this many seconds after it last checked them. On ' +
         'Cloudflare, it also serves them for one second after such a pause, while it checks for purges and ' +
         'configuration changes. This [weakens purges](../purging.md#grace). Default: 0.',
     ),

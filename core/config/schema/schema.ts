@@ -61,7 +61,7 @@ export const backendSchema = z.strictObject({
     .describe('`active`: in use. `draining`: only existing sticky sessions. `disabled`: no traffic.'),
   hostHeader: checkedString(
     rules.hostProblem,
-    '`Host` header of requests to the backend. Default: the host of `url`.',
+    '`Host` header of requests to the backend. Health checks send it too, unless `health.headers` sets a `Host`. Default: the host of `url`.',
   ).optional(),
   tlsServerName: checkedString(
     rules.serverNameProblem,
@@ -115,8 +115,9 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      "Send the client's `Host` to backends without a `hostHeader`. Health checks send the host of the " +
-        'URL, unless `health.headers` sets another. Cloudflare [restricts this](reference/operations.md#origins).',
+      "Send the client's `Host` to backends without a `hostHeader`. Cloudflare " +
+        '[restricts this](reference/operations.md#origins). Health checks send the `Host` in `health.headers`, ' +
+        "or else the backend's `hostHeader`, or else the host of its `url`.",
     ),
   translateRedirects: z
     .boolean()
