@@ -34,6 +34,11 @@ export interface GateDependencies extends Background {
   shed?(shard: number): void;
   /** Called for each operation that fails because its shard does not serve it. */
   failed?(): void;
+  /**
+   * A supervisor limits the connections, and with them the waiting lookups. Elsewhere the length of their queue must
+   * keep them within an isolate's memory.
+   */
+  readonly isSupervised?: boolean;
 }
 
 interface Operation<O> {
@@ -103,15 +108,17 @@ export class ShardGates {
     const key = `${groupId} ${lane}`;
     const known = this.#gates.get(key);
     if (known !== undefined) return known;
-    const gate = new CallGate(limitsOf(lane), this.#deps.random);
+    const gate = new CallGate(limitsOf(lane, this.#deps), this.#deps.random);
     this.#gates.set(key, gate);
     return gate;
   }
 }
 
-function limitsOf(lane: Lane): GateLimits {
-  if (lane.startsWith('large')) return LARGE_LOOKUP_LIMITS;
-  return lane.startsWith('lookup') ? LOOKUP_LIMITS : CALL_LIMITS;
+function limitsOf(lane: Lane, { isSupervised }: GateDependencies): GateLimits {
+  const isLarge = lane.startsWith('large');
+  if (!isLarge && !lane.startsWith('lookup')) return CALL_LIMITS;
+  const limits = isLarge ? LARGE_LOOKUP_LIMITS : LOOKUP_LIMITS;
+  return isSupervised ? { ...limits, queueMax: Number.POSITIVE_INFINITY } : limits;
 }
 
 function withShardNamed<O extends { readonly type: 'replied' }>(

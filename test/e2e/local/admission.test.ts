@@ -240,6 +240,24 @@ describe('a busy server', { ...WITH_ADMISSION, tags: 'slow' }, () => {
       expect(await visit()).toEqual([200]);
     },
   );
+
+  it(
+    'serves 2,500 clients that request one uncached page at the same moment',
+    onlyIf(hasRoom, 'needs 16,384 descriptors'),
+    async (test) => {
+      const { port, workerd } = await startLimited(test, [], {}, 16_384);
+      const clients: Awaited<ReturnType<typeof openConnection>>[] = [];
+      for (let i = 0; i < 2_500; i++) clients.push(await openConnection(port, 'GET /page HTTP/1.1\r\n'));
+      const paused = workerd(0);
+      process.kill(paused, 'SIGSTOP');
+      for (const { socket } of clients) socket.write('Host: edge\r\n\r\n');
+      process.kill(paused, 'SIGCONT');
+      await waitUntil(() => clients.every(({ socket, received }) => received() !== '' || socket.destroyed));
+      expect(new Set(clients.map(({ received }) => received().slice(0, 12)))).toEqual(
+        new Set(['HTTP/1.1 200']),
+      );
+    },
+  );
 });
 
 it('names the cause of a crash for lack of descriptors', {

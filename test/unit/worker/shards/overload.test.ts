@@ -22,7 +22,7 @@ const GROUP = {
 } as unknown as ShardGroup;
 const NEVER = new Promise<void>(() => {});
 
-function setUp(serve: (member: number) => Promise<unknown>) {
+function setUp(serve: (member: number) => Promise<unknown>, isSupervised = false) {
   const shard = { serve, calledAt: [] as number[], shed: 0 };
   const get = vi.fn();
   const caller = new ShardCaller({
@@ -34,6 +34,7 @@ function setUp(serve: (member: number) => Promise<unknown>) {
     header: () => ({ protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
     onReplyHeader: () => {},
     shed: () => shard.shed++,
+    isSupervised,
   });
   const attempt = async (_: unknown, { member }: { member: number }) => {
     shard.calledAt.push(Date.now());
@@ -161,6 +162,14 @@ it('has 128 lookups in flight and 2,048 queued, sheds the rest at once, and lets
   expect((await run(1, 200, { lane: 'other' })).hit).toEqual([10]);
   expect([hit.length, shed]).toEqual([128 + 2_048, [0, 0]]);
 });
+
+it.each(['lookup bounded', 'large bounded'] as const)(
+  'queues any number in lane %s where a supervisor limits the connections',
+  async (lane) => {
+    const { hit, shed } = await setUp(() => sleep(10), true).run(2_200, 1_000, { lane });
+    expect([hit.length, shed]).toEqual([2_200, []]);
+  },
+);
 
 /**
  * 33 lookups of large bodies, whose readers do `read`. Returns when the last one was sent. `lateMs`: how late a busy
