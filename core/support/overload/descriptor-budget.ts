@@ -2,16 +2,14 @@
 // without a limit, and exits when `accept` finds no free descriptor.
 //
 // The number of descriptors is cheap to read, but does not say how many belong to clients. Only a census of the
-// port's connections shows that. If descriptors appear faster than the censuses follow, they count as those of clients.
+// port's connections shows that, and under load a census takes some hundred milliseconds. Until the next census, all
+// new descriptors count as those of clients. So do the connections in the accept queue, which is cheap to read too.
 
 const DESCRIPTORS_PER_SOCKET = 2;
 /** Any open connection may send a request, which needs a socket to the backend. */
 const DESCRIPTORS_PER_CONNECTION = 2 * DESCRIPTORS_PER_SOCKET;
-/**
- * The reserve is for database files, admin calls, and the connections that arrive between two checks. A surge that
- * takes all of the CPU delays a check by some hundred milliseconds, however low the limit is.
- */
-const RESERVE = { descriptors: 4_096, ratio: 0.1 };
+/** The reserve is for database files, admin calls, and the connections that arrive between two checks. */
+const RESERVE = { descriptors: 1_024, ratio: 0.1 };
 /** How fast an idle workerd accepts connections. */
 const ACCEPTS_PER_MS_MAX = 25;
 const CHECK_MS_MIN = 5;
@@ -26,12 +24,8 @@ const usableOf = (limit: number): number => (Number.isFinite(limit) ? limit - re
 export const connectionsMaxOf = (limit: number): number =>
   Math.floor(usableOf(limit) / DESCRIPTORS_PER_CONNECTION);
 
-/**
- * The length of a process's accept queue. Only a census shows the queue, and a surge fills it between two of them, so its
- * connections may take only half of the reserve.
- */
-export const queuedMaxOf = (limit: number): number =>
-  Math.ceil(reserveOf(limit) / 2 / DESCRIPTORS_PER_CONNECTION);
+/** The length of a process's accept queue. A process that is not crowded has room for all of it. */
+export const queuedMaxOf = (limit: number): number => Math.ceil(connectionsMaxOf(limit) / 2);
 
 /** The open descriptors of a process at one time. */
 export interface Sample {
@@ -42,25 +36,27 @@ export interface Sample {
 /** The client connections of a process, by the kernel's tables. */
 export interface Census extends Sample {
   readonly accepted: number;
-  /** Those in the accept queue. A busy workerd leaves them there for a while, and then accepts all at once. */
-  readonly queued: number;
 }
 
-const NO_CENSUS: Census = { nowMs: 0, descriptors: 0, accepted: 0, queued: 0 };
+const NO_CENSUS: Census = { nowMs: 0, descriptors: 0, accepted: 0 };
 
 export class DescriptorBudget {
   readonly #usable: number;
   readonly #connectionsMax: number;
   #last: Sample = NO_CENSUS;
   #census = NO_CENSUS;
+  /** A busy workerd leaves connections in the accept queue for a while, and then accepts all at once. */
+  #queued = 0;
 
   constructor(limit: number) {
     this.#usable = usableOf(limit);
     this.#connectionsMax = connectionsMaxOf(limit);
   }
 
-  record(sample: Sample): void {
+  /** `readQueue` returns the length of the accept queue. It is called only for a crowded process. */
+  record(sample: Sample, readQueue: () => number): void {
     this.#last = sample;
+    this.#queued = this.#isCrowded ? readQueue() : 0;
     if (!this.#isCrowded) this.#census = NO_CENSUS;
   }
 
@@ -77,8 +73,8 @@ export class DescriptorBudget {
     if (!this.#isCrowded) return false;
     const room = this.#connectionsMax - this.#counted;
     const change = (this.#last.descriptors - this.#census.descriptors) / DESCRIPTORS_PER_SOCKET;
-    // It is due when half of the room may be used, or when there may be room again. A queue grows without descriptors.
-    const mayHaveChanged = room > 0 ? change + this.#census.queued >= room / 2 : change < room;
+    // It is due when half of the room may be used, or when there may be room again.
+    const mayHaveChanged = room > 0 ? change >= room / 2 : change < room;
     return mayHaveChanged || this.#last.nowMs - this.#census.nowMs >= CENSUS_AGE_MS_MAX;
   }
 
@@ -97,15 +93,15 @@ export class DescriptorBudget {
    * The tables omit the descriptors that clients have left behind, such as idle backend sockets. Those take room too.
    */
   get #counted(): number {
-    const { accepted, queued } = this.#census;
+    const { accepted } = this.#census;
     const { descriptors } = this.#last;
     const held = Math.min(descriptors, this.#census.descriptors) / DESCRIPTORS_PER_CONNECTION;
-    return Math.max(held, Math.min(accepted, descriptors / DESCRIPTORS_PER_SOCKET)) + queued;
+    return Math.max(held, Math.min(accepted, descriptors / DESCRIPTORS_PER_SOCKET)) + this.#queued;
   }
 
-  /** The clients that may have come since the census: new descriptors that the counted clients do not account for. */
+  /** The clients that may have come since the census: new descriptors, except for the sockets that it has counted. */
   get #uncounted(): number {
-    const explained = Math.max(this.#census.descriptors, DESCRIPTORS_PER_CONNECTION * this.#counted);
+    const explained = Math.max(this.#census.descriptors, DESCRIPTORS_PER_SOCKET * this.#census.accepted);
     return (this.#last.descriptors - explained) / DESCRIPTORS_PER_SOCKET;
   }
 }

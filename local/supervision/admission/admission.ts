@@ -98,7 +98,7 @@ export class Admission {
   /** Returns the listeners whose addresses must be diverted. */
   #findFull(): Listener[] {
     return this.#processes.flatMap(({ number, listeners, load }) => {
-      const shortage = load.check();
+      const shortage = load.check(listeners.map(({ socket }) => socket));
       if (shortage === null) return [];
       const cause = { name: `process-${number}`, shortage };
       // Key-value watches can fill a process that has only the objects. Visitors are still served, so it is only reported.

@@ -1,7 +1,9 @@
 // Measures one workerd process for the rules that decide whether it is full: its descriptors and its backlog.
 import { Backlog } from '../../../core/support/overload/backlog.ts';
 import { DescriptorBudget, type Sample } from '../../../core/support/overload/descriptor-budget.ts';
+import { queueLengthOf } from '../../workerd/accept-queues.ts';
 import { descriptorCount } from '../../workerd/process-table.ts';
+import type { SharedSocket } from '../../workerd/shared-port.ts';
 
 export type Shortage = 'descriptors' | 'backlog';
 
@@ -31,11 +33,11 @@ export class ProcessLoad {
     return Math.min(this.#budget.checkInMs, this.#backlog.checkInMs(this.#last.nowMs));
   }
 
-  /** Returns why the process is full, or null. */
-  check(): Shortage | null {
+  /** Returns why the process is full, or null. `sockets`: those that it listens on. */
+  check(sockets: readonly SharedSocket[]): Shortage | null {
     const [descriptors, nowMs] = [descriptorCount(this.#pid), performance.now()];
     this.#last = { nowMs, descriptors };
-    this.#budget.record(this.#last);
+    this.#budget.record(this.#last, () => sockets.reduce((sum, one) => sum + queueLengthOf(one), 0));
     const { state } = this.#budget;
     if (state === 'full') this.#backlog.recordOverload(nowMs);
     // A ping is a connection too, and might find no descriptor.
@@ -49,7 +51,7 @@ export class ProcessLoad {
   beginCensus(): (accepted: number, queued: number) => void {
     const sample = this.#last;
     return (accepted, queued) => {
-      this.#budget.recordCensus({ ...sample, accepted, queued });
+      this.#budget.recordCensus({ ...sample, accepted });
       this.#backlog.recordCensus(sample, accepted + queued);
     };
   }

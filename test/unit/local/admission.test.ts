@@ -2,12 +2,13 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
+import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Diversion, prepareDiversion } from '../../../local/supervision/admission/diversion.ts';
 import { RefusalReports } from '../../../local/supervision/admission/refusal-reports.ts';
 import { Refusals } from '../../../local/supervision/admission/refusals.ts';
+import { queueLengthOf } from '../../../local/workerd/accept-queues.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
 import { countConnections } from '../../../local/workerd/count-connections.ts';
 import type { SocketHandle } from '../../../local/workerd/guard.ts';
@@ -27,8 +28,8 @@ async function listen(onConnection: (socket: Socket) => void, reusePort = false)
   return new SharedSocket(port, (server as unknown as { _handle: SocketHandle })._handle);
 }
 
-async function open(port: number, count: number): Promise<void> {
-  const sockets = Array.from({ length: count }, () => connect(port, HOST).on('error', () => {}));
+async function open(port: number, count: number, host = HOST): Promise<void> {
+  const sockets = Array.from({ length: count }, () => connect(port, host).on('error', () => {}));
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
   });
@@ -67,6 +68,24 @@ describe('on Linux', onlyIf(canCallOnSockets() && (await canSharePorts()), 'need
       accepted: { [accepting.port]: 300 },
       queued: { [accepting.inode]: 0, [idle.inode]: 7 },
     });
+  });
+
+  const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
+    all?.some(({ address }) => address === '::1'),
+  );
+
+  it.each(hasIpv6 ? [HOST, '::1'] : [HOST])('reads the accept queue of each socket on %s', async (host) => {
+    const lengths = [0, 1, 26, 3, 4, 5];
+    const sockets: SharedSocket[] = [];
+    for (const length of lengths) {
+      const [socket] = (await openExclusiveSockets(host, 0)) as [SharedSocket];
+      onTestFinished(() => socket.close());
+      await open(socket.port, length, host);
+      sockets.push(socket);
+    }
+    await expect.poll(() => sockets.map(queueLengthOf)).toEqual(lengths);
+    await Promise.all(sockets.map((socket) => socket.close()));
+    expect(sockets.map(queueLengthOf)).toEqual(lengths.map(() => 0));
   });
 });
 
