@@ -242,17 +242,18 @@ describe('a busy server', { ...WITH_ADMISSION, tags: 'slow' }, () => {
   );
 
   it(
-    'serves 2,500 clients that request one uncached page at the same moment',
+    'serves 2,700 clients that request one uncacheable URL at once',
     onlyIf(hasRoom, 'needs 16,384 descriptors'),
     async (test) => {
-      const { port, workerd } = await startLimited(test, [], {}, 16_384);
-      const clients: Awaited<ReturnType<typeof openConnection>>[] = [];
-      for (let i = 0; i < 2_500; i++) clients.push(await openConnection(port, 'GET /page HTTP/1.1\r\n'));
-      const paused = workerd(0);
-      process.kill(paused, 'SIGSTOP');
-      for (const { socket } of clients) socket.write('Host: edge\r\n\r\n');
-      process.kill(paused, 'SIGCONT');
-      await waitUntil(() => clients.every(({ socket, received }) => received() !== '' || socket.destroyed));
+      const { port, held, call } = await startLimited(test, [], {}, 16_384);
+      const request = 'GET /held HTTP/1.1\r\nHost: edge\r\n\r\n';
+      const clients = await Promise.all(Array.from({ length: 2_700 }, () => openConnection(port, request)));
+      await call('/version');
+      // The first response sends all requests that have waited for it to the shard at once.
+      await waitUntil(() => {
+        for (const response of held.splice(0)) response.setHeader('Cache-Control', 'no-store').end();
+        return clients.every(({ socket, received }) => received() !== '' || socket.destroyed);
+      });
       expect(new Set(clients.map(({ received }) => received().slice(0, 12)))).toEqual(
         new Set(['HTTP/1.1 200']),
       );
