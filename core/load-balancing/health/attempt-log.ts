@@ -1,9 +1,10 @@
 // The latest attempts of a pool, as evidence for an ejection (judge-backend.ts). They are plain data with hashes in place
 // of URLs and clients, so they can be collected from several isolates.
 import { isSafe } from '../../http/methods.ts';
-import { endpointOf, nestedSectionsOf } from '../../http/url/endpoint.ts';
+import { endpointOf } from '../../http/url/endpoint.ts';
 import type { Target } from '../../http/url/target.ts';
 import { hashKey } from '../../ring/key-hash.ts';
+import { type Place, placeOf } from './site-parts.ts';
 
 export interface Requested {
   readonly method: string;
@@ -13,13 +14,9 @@ export interface Requested {
   readonly pin: string;
 }
 
-export interface AttemptKeys {
+export interface AttemptKeys extends Place {
   /** The path without its ids, so that varying those adds no evidence. */
   readonly path: number;
-  /** Its part of the site. Absent in the reports of earlier releases. */
-  readonly section?: number;
-  /** The parts of that section that it lies in, from the outermost. Also absent in the reports of earlier releases. */
-  readonly subsections?: readonly number[];
   /** The method, that path and the names in the query. */
   readonly endpoint: number;
   /** The method and the whole URL, because "/" may work where "/?s=x" fails. */
@@ -103,11 +100,9 @@ export class AttemptLog {
 export function keysOf({ method, target, client, pin }: Requested): AttemptKeys {
   const path = endpointOf(target.path);
   const names = target.canonicalUrl.replace(/^[^?]*|=[^&]*/g, '');
-  const [section = 0, ...subsections] = nestedSectionsOf(path).map((one) => hashKey(one));
   return {
     path: hashKey(path),
-    section,
-    subsections,
+    ...placeOf(path),
     endpoint: hashKey(`${method} ${path}${names}`),
     request: hashKey(`${method} ${target.canonicalUrl}`),
     client: hashKey(client),

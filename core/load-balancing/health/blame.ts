@@ -3,6 +3,7 @@
 // pool's log, from the first attempt that counts against the backend. All functions take O(log).
 import { type AttemptKeys, isSuccess, type LoggedAttempt, MANY_PATHS, NEAR } from './attempt-log.ts';
 import type { OutlierEvidence, OutlierParameters } from './evidence.ts';
+import { liesIn, type Parts, partsOf, type Surroundings } from './site-parts.ts';
 
 export type Span = readonly LoggedAttempt[];
 
@@ -35,39 +36,44 @@ export const isSiteWide = (evidence: OutlierEvidence, span: Span): boolean =>
   failed('section', evidence, span).size >= MANY_SECTIONS ||
   failsMost([...new Set(evidence.served.endpoint)], evidence, span);
 
+export const failsManyClients = (evidence: OutlierEvidence, span: Span): boolean =>
+  failed('client', evidence, span).size >= MANY_CLIENTS;
+
 /**
- * True if many clients have failed, and two thirds of the backend's latest successes lie in failing folders. Its
- * successes expire together, so that neither a burst of failures nor a quiet spell leaves a few of them to decide.
+ * Where two thirds of the backend's latest successes lie: in the very folders or pages that fail, only in the folders
+ * around those, such as /api around /api/promo, or elsewhere.
  */
-export function failsManyClients(evidence: OutlierEvidence, span: Span, sinceMs: number): boolean {
+export type UsualTraffic =
+  | { readonly lies: 'in-failures' | 'elsewhere' }
+  | { readonly lies: 'around-failures'; readonly surroundings: Surroundings };
+
+/** Successes expire together, so that neither a burst of failures nor a quiet spell leaves a few of them to decide. */
+export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: number): UsualTraffic {
   const own = evidence.attempts.filter(({ backend }) => backend === evidence.backend);
   const servesLately =
     own.slice(-NEAR).some(isSuccess) || own.some((one) => isSuccess(one) && one.at >= sinceMs);
   const served = servesLately ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
-  const broken = failingParts(failuresOf(evidence.backend, span));
-  const inBrokenParts = served.filter((keys) => partsOf(keys).some((part) => broken.has(part)));
-  return (
-    inBrokenParts.length >= USUAL_RATIO * served.length &&
-    failed('client', evidence, span).size >= MANY_CLIENTS
+  const levels = failingPartsOf(failuresOf(evidence.backend, span));
+  const depth = levels.findLastIndex(
+    (parts) => served.filter((keys) => liesIn(parts, keys)).length >= USUAL_RATIO * served.length,
   );
+  const [folders, failing] = [levels[depth], levels[depth + 1]];
+  if (folders === undefined) return { lies: 'elsewhere' };
+  if (failing === undefined) return { lies: 'in-failures' };
+  return { lies: 'around-failures', surroundings: { depth, folders, failing } };
 }
 
-/** The parts of the site that a request lies in, from the outermost. */
-const partsOf = ({ section, subsections = [] }: AttemptKeys): (number | undefined)[] => [
-  section,
-  ...subsections,
-];
-
 /**
- * Narrows the failures down to the deepest folders or pages of which a few hold them all. Their sections would not do,
- * because a whole site may lie under one prefix, such as /api.
+ * The parts of the site that hold the failures: their sections, and then each deeper level at which a few folders or
+ * pages hold them all. The sections alone would not do, because a whole site may lie under one prefix, such as /api.
  */
-function failingParts(failures: readonly AttemptKeys[]): ReadonlySet<number | undefined> {
+function failingPartsOf(failures: readonly AttemptKeys[]): Parts[] {
   const nested = failures.map(partsOf);
   const partsAt = (depth: number) => new Set(nested.map((parts) => parts[Math.min(depth, parts.length - 1)]));
-  let depth = 0;
-  while (nested.some((parts) => parts.length > depth + 1) && partsAt(depth + 1).size < MANY_SECTIONS) depth++;
-  return partsAt(depth);
+  const levels = [partsAt(0)];
+  while (nested.some((parts) => parts.length > levels.length) && partsAt(levels.length).size < MANY_SECTIONS)
+    levels.push(partsAt(levels.length));
+  return levels;
 }
 
 /** True if a peer has served a request since the backend failed it. */

@@ -1,29 +1,52 @@
 // Decides whether an ejection needs a retest first. A standby gets no requests, so nothing shows that it would serve a
 // folder that the primary fails.
-import { failsManyClients, failsUsualRequests, isServedByPeer, isSiteWide, spanOf } from './blame.ts';
+import {
+  failsManyClients,
+  failsUsualRequests,
+  isServedByPeer,
+  isSiteWide,
+  spanOf,
+  usualTrafficOf,
+} from './blame.ts';
 import { farWorseSpan, hasSoundPeerNow } from './compare-peers.ts';
 import type { OutlierEvidence, OutlierParameters } from './evidence.ts';
+import type { Surroundings } from './site-parts.ts';
 
-/** True if every backend might fail these requests, and still serve the rest of the site. O(log). */
-export function mayFailOnEveryBackend(evidence: OutlierEvidence, parameters: OutlierParameters): boolean {
+export interface NeededRetest {
+  /** Where the page must lie. Without this, any page will do. */
+  readonly within?: Surroundings;
+}
+
+const OF_ANY_PAGE: NeededRetest = {};
+
+/** Null unless every backend might fail these requests, and still serve the rest of the site. O(log). */
+export function neededRetest(evidence: OutlierEvidence, parameters: OutlierParameters): NeededRetest | null {
   const { trigger, attempts, counts, nowMs } = evidence;
-  if (trigger.isDown || attempts.length === 0) return false;
+  if (trigger.isDown || attempts.length === 0) return null;
   const errors = spanOf(evidence, Math.max(1, counts.errors));
   const doPeersDoBetter =
     trigger.type === 'low-success-rate' ||
     farWorseSpan(evidence, 0) !== null ||
     isServedByPeer(evidence, errors);
-  if (doPeersDoBetter) return false;
+  if (doPeersDoBetter) return null;
 
   // A wrong ejection costs little beside a sound peer, but a fallback pool may be a maintenance page.
   const hasPeer = hasSoundPeerNow(evidence, parameters);
   const canRetest = !trigger.hasNoRetestPage;
-  if (isSiteWide(evidence, errors)) return !hasPeer && canRetest;
-  if (!hasPeer) return true;
+  if (isSiteWide(evidence, errors)) return !hasPeer && canRetest ? OF_ANY_PAGE : null;
+  if (!hasPeer) return OF_ANY_PAGE;
   // A wrong ejection would also cost sticky clients their sessions, so a retest decides wherever it can.
-  if (canRetest && errors.some(({ keys }) => keys && keys.pin !== null)) return true;
-  return (
-    !failsManyClients(evidence, errors, nowMs - parameters.intervalMs) &&
-    !failsUsualRequests(evidence, errors)
-  );
+  const hasSessions = errors.some(({ keys }) => keys && keys.pin !== null);
+  if (canRetest && hasSessions) return OF_ANY_PAGE;
+  if (failsUsualRequests(evidence, errors)) return null;
+
+  const usual = usualTrafficOf(evidence, errors, nowMs - parameters.intervalMs);
+  const unlessManyFail = failsManyClients(evidence, errors) ? null : OF_ANY_PAGE;
+  if (usual.lies === 'in-failures') return unlessManyFail;
+  if (usual.lies !== 'around-failures' || hasSessions) return OF_ANY_PAGE;
+  // Only earlier successes speak for the rest of the folder, which clients may not reach while their first request
+  // fails. A page outside it, such as a static "/" beside /api, does not show that they still hold.
+  if (canRetest) return { within: usual.surroundings };
+  // Only a peer can still tell, during a brief ejection. That is not worth the sessions of other clients.
+  return evidence.served.pin.length > 0 ? OF_ANY_PAGE : unlessManyFail;
 }

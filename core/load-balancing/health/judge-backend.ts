@@ -12,7 +12,7 @@ import {
 } from './blame.ts';
 import { ERRORS_IN_A_ROW, farWorseSpan, hasSoundPeerNow } from './compare-peers.ts';
 import type { OutlierEvidence, OutlierParameters } from './evidence.ts';
-import { mayFailOnEveryBackend } from './fails-everywhere.ts';
+import { type NeededRetest, neededRetest } from './fails-everywhere.ts';
 
 export type EjectionAction =
   | 'eject'
@@ -25,7 +25,7 @@ export type EjectionAction =
   /** No backend in use does better, so the ejected ones deserve a retest. */
   | 'keep-last';
 
-export interface EjectionDecision {
+export interface EjectionDecision extends NeededRetest {
   readonly rule: EjectionRule;
   readonly action: EjectionAction;
 }
@@ -110,8 +110,10 @@ export function judgeBackend(
   const byThreshold = applyFirst(THRESHOLD_RULES, evidence, parameters);
   const mayCompare = byThreshold?.action !== 'eject' && isComparisonOn(evidence, parameters);
   const decision = (mayCompare ? applyFirst(COMPARISON_RULES, evidence, parameters) : null) ?? byThreshold;
-  if (decision?.action !== 'eject' || !mayFailOnEveryBackend(evidence, parameters)) return decision;
-  return { ...decision, action: evidence.trigger.hasNoRetestPage ? 'spare' : 'test' };
+  if (decision?.action !== 'eject') return decision;
+  const retest = neededRetest(evidence, parameters);
+  if (retest === null) return decision;
+  return { ...decision, ...retest, action: evidence.trigger.hasNoRetestPage ? 'spare' : 'test' };
 }
 
 function applyFirst(

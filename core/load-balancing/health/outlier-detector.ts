@@ -195,7 +195,7 @@ export class OutlierDetector {
     const decision = this.#eligible.includes(backend) ? judgeBackend(evidence, this.#parameters) : null;
     if (decision === null) return NONE;
     const { rule, action } = decision;
-    const detection = { backend, rule, cause: CAUSE_OF_RULE[rule], action };
+    const detection = { ...decision, backend, cause: CAUSE_OF_RULE[rule] };
     if (action !== 'eject') return [{ ...detection, ejectedUntil: null }];
     const ejectedUntil = trigger.hasNoRetestPage
       ? this.#ejectBriefly(backend, nowMs, rule)

@@ -14,7 +14,7 @@ import { regressionsOf } from './regressions.ts';
 const FAULTS: readonly Edit[] = [
   {
     file: 'core/load-balancing/health/judge-backend.ts',
-    find: '!mayFailOnEveryBackend(evidence, parameters)',
+    find: 'retest === null',
     replace: 'evidence.trigger.isDown',
   },
   { file: 'core/load-balancing/selection/skip-reasons.ts', find: 'peers.some(isTooLight)', replace: 'false' },

@@ -143,30 +143,32 @@ function passesProbes({ snapshot }: RequestContext, pool: RuntimePool): (id: str
 }
 
 /** Tells a backend that is down from a broken part of the site, by a page of another part. */
-async function ejectIfDown(ctx: RequestContext, pool: RuntimePool, id: string, at: number): Promise<void> {
+async function ejectIfDown(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  detection: Detection,
+  at: number,
+): Promise<void> {
+  const id = detection.backend;
   const backend = pool.backends.find((one) => one.id === id);
   if (!backend?.state.events.recordOccurrence('test', at, RETEST_MS)) return;
-  const result = await testBackend(ctx, pool, backend, true);
+  const result = await testBackend(ctx, pool, backend, detection);
   if (result !== 'failed' && result !== 'no-page') return;
   const nowMs = ctx.edge.now();
-  for (const detection of pool.state.outliers.recordTestFailed(
+  for (const next of pool.state.outliers.recordTestFailed(
     id,
     nowMs,
     passesProbes(ctx, pool),
     result === 'no-page',
   ))
-    handleDetection(ctx, pool, detection, nowMs);
+    handleDetection(ctx, pool, next, nowMs);
 }
 
-function handleDetection(
-  ctx: RequestContext,
-  pool: RuntimePool,
-  { backend, cause, rule, action, ejectedUntil }: Detection,
-  at: number,
-): void {
+function handleDetection(ctx: RequestContext, pool: RuntimePool, detection: Detection, at: number): void {
+  const { backend, cause, rule, action, ejectedUntil } = detection;
   if (action !== 'spare' && action !== 'test')
     reportSuspect(ctx, pool, backend, cause, action !== 'keep-last');
-  if (action === 'test') ctx.executionCtx.waitUntil(ejectIfDown(ctx, pool, backend, at));
+  if (action === 'test') ctx.executionCtx.waitUntil(ejectIfDown(ctx, pool, detection, at));
   if (action === 'keep-last') retestAll(ctx, pool);
   if (ejectedUntil === null) return;
   retestIfEmpty(ctx, pool);

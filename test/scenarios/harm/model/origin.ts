@@ -48,7 +48,7 @@ export class Origin {
     const resource = { ...usual, workMs: this.#faultAt(server, atMs)?.workMs ?? usual.workMs };
     const ofStranger = this.#strangersStatus(target, usual, cookies);
     const isShallow = ofStranger !== null || target === '/healthz';
-    const faulty = this.#faultyStatus(server, isShallow, atMs);
+    const faulty = this.#faultyStatus(server, target, isShallow, atMs);
     const error = { workMs: TRIVIAL_MS, holdMs: (faulty && this.#faultAt(server, atMs)?.holdMs) ?? 0 };
     const status = faulty ?? ofStranger ?? statusAt(resource, atMs);
     const { workMs, holdMs = 0, ttlSeconds }: Resource = status === 200 ? resource : error;
@@ -73,9 +73,10 @@ export class Origin {
     return target === '/' ? login.homeStatus : login.status;
   }
 
-  #faultyStatus(server: string, isShallow: boolean, atMs: number): number | null {
+  #faultyStatus(server: string, target: string, isShallow: boolean, atMs: number): number | null {
     const fault = this.#faultAt(server, atMs);
     if (typeof fault?.effect !== 'number' || (fault.sparesProbes && isShallow)) return null;
+    if (!target.startsWith(fault.prefix ?? '')) return null;
     const requests = this.#requestsDuring.get(fault) ?? 0;
     this.#requestsDuring.set(fault, requests + 1);
     return requests % (fault.every ?? 1) === 0 ? fault.effect : null;

@@ -30,6 +30,8 @@ export interface Fault extends Span {
   readonly effect: number | 'stopped' | 'killed' | 'off';
   /** Its health endpoint works. */
   readonly sparesProbes?: boolean;
+  /** Only the targets that begin with this get the status. Default: all. */
+  readonly prefix?: string;
   /** Only every nth request gets the status. Default 1. */
   readonly every?: number;
   /** How long an error takes, as when the application waits for its database. */

@@ -10,6 +10,7 @@ import {
   skipsSilent,
 } from '../../../../../core/load-balancing/health/evidence.ts';
 import { judgeBackend } from '../../../../../core/load-balancing/health/judge-backend.ts';
+import { partsOf, placeOf } from '../../../../../core/load-balancing/health/site-parts.ts';
 
 const RESULTS = { '+': 'served', '-': 'failed' } as const;
 
@@ -277,6 +278,38 @@ describe.each(['', '/api', '/en/api/v2'])('eight clients fail in a row under the
   ])('%s', (_, served, failed, action) => {
     const evidence = evidenceAfter(steps('+', others(served)) + steps('-', eight(failed)));
     expect(judgeBackend(evidence, outlierSchema.parse({}))?.action).toBe(action);
+  });
+});
+
+describe('errors in a subfolder of the folder that has most successes', () => {
+  const steps = (step: string) => [...'ghijk'].map((name) => `${step}${name} `).join('');
+  const judged = (given: string, more: Partial<OutlierEvidence> = {}) =>
+    judgeBackend(evidenceAfter(given, more), outlierSchema.parse({}));
+  const [SERVED, FAILED] = [steps('a*+/en/api/'), steps('a*-/en/api/promo/')];
+  const NO_PAGE = { trigger: { type: 'gateway-error', hasNoRetestPage: true } } as const;
+
+  it('ask for a retest in the deepest such folder, outside that subfolder', () => {
+    const [, api, promo] = partsOf(placeOf('/en/api/promo'));
+    expect(judged(SERVED + FAILED)).toMatchObject({
+      action: 'test',
+      within: { depth: 1, folders: new Set([api]), failing: new Set([promo]) },
+    });
+  });
+
+  it.each([
+    ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED],
+    ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`],
+  ])('ask for a retest of any page if %s', (_, given) => {
+    expect(judged(given)).toEqual({ rule: 'consecutive-gateway-errors', action: 'test' });
+  });
+
+  it.each([
+    ['five clients have failed', SERVED + FAILED, 'eject'],
+    ['two have', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/'), 'spare'],
+    ['another client has a session', `a*+k/en/api/x ${SERVED}${FAILED}`, 'spare'],
+    ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED, 'spare'],
+  ])('decide without a page for the retest: %s', (_, given, action) => {
+    expect(judged(given, NO_PAGE)?.action).toBe(action);
   });
 });
 

@@ -1,9 +1,15 @@
 // The page that a retest requests: never one visitor's, and as unlike a failed request as possible.
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { nestedSectionsOf, sectionOf } from '../../../../../core/http/url/endpoint.ts';
+import { partsOf, placeOf } from '../../../../../core/load-balancing/health/site-parts.ts';
 import { type Page, TestPages } from '../../../../../core/load-balancing/health/test-pages.ts';
 
-const page = (path: string, host = 'a.test', route = 'site'): Page => ({ route, host, path });
+const page = (path: string, host = 'a.test', route = 'site'): Page => ({
+  route,
+  host,
+  path,
+  clientPath: path,
+});
 
 function served(all: readonly Page[], clients = 'xyz', pages = new TestPages()): TestPages {
   for (const one of all) for (const client of clients) pages.recordServed(one, () => client);
@@ -66,6 +72,49 @@ it.each([
 it('keeps its pages through a flood of unique URLs', () => {
   const flood = Array.from({ length: 1_000 }, (_, n) => page(`/${n}`));
   expect(tested(served(flood, 'x', served([page('/news')])), 500, 500)).toBe('/ /news');
+});
+
+describe('around the subfolders that fail', () => {
+  const around = (depth: number, ...failed: string[]) => {
+    const partsAt = (level: number) => new Set(failed.map((path) => partsOf(placeOf(path))[level]));
+    return { depth, folders: partsAt(depth), failing: partsAt(depth + 1) };
+  };
+  const IN_API = around(0, '/api/promo/a', '/api/thumbs/a');
+  const chosen = (pages: TestPages) => pages.chooseWithin(IN_API, page('/api/promo/a')).path;
+  const UNFIT = [
+    ...['/', '/about', '/api/promo/b', '/api/thumbs/b', '/api/app.css'].map((path) => page(path)),
+    page('/api/news', 'b.test', 'other'),
+  ];
+
+  it('tests a page of the same folder, or else that folder', () => {
+    expect(chosen(served([...UNFIT, page('/api/cart')]))).toBe('/api/cart');
+    expect(chosen(served(UNFIT))).toBe('/api/');
+  });
+
+  it('lets the pages take turns once they have failed', () => {
+    const pages = served([page('/api/cart'), page('/api/news')]);
+    pages.recordFailed(page('/api/cart'), 1);
+    expect(chosen(pages)).toBe('/api/news');
+    pages.recordFailed(page('/api/news'), 2);
+    expect(chosen(pages)).toBe('/api/cart');
+  });
+
+  it('knows a page by the path that its clients request', () => {
+    const stripped = (path: string) => ({ ...page(path), clientPath: `/api${path}` });
+    expect(chosen(served([stripped('/promo/b'), stripped('/cart')]))).toBe('/cart');
+  });
+
+  it.each([
+    ['/en/api/promo/a', '', 1, '/en/api/'],
+    ['/api/promo/a', '/en', 1, '/api/'],
+    ['/promo/a', '/en/api', 0, '/'],
+    ['/users/123/orders/a', '', 2, '/users/'],
+    ['/login', '', 0, '/'],
+    ['/login/token/', '', 1, '/login/'],
+  ])('the folder of %s, after "%s" was stripped, is at depth %i %s', (path, prefix, depth, folder) => {
+    const failed = { ...page(path), clientPath: prefix + path };
+    expect(new TestPages().chooseWithin(around(depth), failed).path).toBe(folder);
+  });
 });
 
 it('divides a site into sections by folder, page or type of file', () => {

@@ -1,0 +1,105 @@
+// Under one URL prefix, a primary that fails everything looks like a broken subfolder for as long as clients ask only for
+// that subfolder. Both sites here have the same visitors, and a "/" that works.
+// @module-tag slow
+import { afterAll, describe, expect, it } from 'vitest';
+import { wordOf } from '../harm/generate/audience.ts';
+import { times } from '../harm/generate/traits.ts';
+import type { History } from '../harm/model/history.ts';
+import type { Site, Visit } from '../harm/model/site.ts';
+import { Build } from './build.ts';
+import { siteOf } from './cells.ts';
+
+const build = new Build();
+afterAll(() => build.close());
+
+interface Layout {
+  readonly prefix: string;
+  /** How many subfolders the clients ask for during the incident. */
+  readonly subfolders: number;
+  readonly perSecond: number;
+  /** With ids, no page is served to enough clients for a retest. */
+  readonly hasIds?: boolean;
+  readonly hasLogin?: boolean;
+}
+
+const VISITS = { before: 90, after: 60 };
+/** The requests in an incident that outlasts the primary's successes, and in one that is too short to eject the standby. */
+const [OUTAGE, BURST] = [150, 12];
+const PRIMARY = 'a.test';
+
+function sitesOf({ prefix, subfolders, perSecond, hasIds, hasLogin }: Layout, during = OUTAGE) {
+  const atMsOf = (index: number) => 3_000 + Math.floor((1_000 * index) / perSecond);
+  const span = { fromMs: atMsOf(VISITS.before), untilMs: atMsOf(VISITS.before + during) };
+  const visits = times(VISITS.before + during + VISITS.after, (i): Visit => {
+    const isDuring = i >= VISITS.before && i < VISITS.before + during;
+    const path = isDuring ? `/start${'abc'[i % subfolders]}/${wordOf(i % 7)}` : `/${wordOf(i % 8)}/list`;
+    return {
+      atMs: atMsOf(i),
+      client: i % 23,
+      isolate: 0,
+      method: 'GET',
+      target: `${prefix}${path}${hasIds ? `/${i}` : ''}`,
+      resource: { workMs: 5 },
+      cookies: hasLogin ? ['session'] : [],
+    };
+  });
+  const site: Site = {
+    ...siteOf({ name: '', incident: 'last-500', options: ['standby', 'probes'], layout: 'one' }),
+    visits,
+    healthyUntilMs: span.fromMs,
+    ...(hasLogin && { login: { cookie: 'session', status: 401, homeStatus: 200 } }),
+  };
+  const fault = { ...span, effect: 500, sparesProbes: true };
+  return {
+    brokenPrimary: { ...site, faults: [{ ...fault, server: PRIMARY, prefix }] },
+    brokenSubfolders: {
+      ...site,
+      faults: site.servers.map(({ id }) => ({ ...fault, server: id, prefix: `${prefix}/start` })),
+    },
+  };
+}
+
+const failedIn = ({ answers }: History): number => answers.filter((one) => one?.status !== 200).length;
+const movedIn = ({ answers }: History): number =>
+  answers.slice(-VISITS.after).filter((one) => one?.server !== PRIMARY).length;
+
+describe.each<Layout>([
+  { prefix: '/api', subfolders: 1, perSecond: 3 },
+  { prefix: '/api', subfolders: 3, perSecond: 10 },
+  { prefix: '/api', subfolders: 2, perSecond: 40, hasIds: true },
+  { prefix: '/shop/api/v2', subfolders: 3, perSecond: 40 },
+  { prefix: '/shop/api/v2', subfolders: 1, perSecond: 10, hasIds: true },
+])('a retest under the prefix decides: %o', (layout) => {
+  it('a primary that fails all of it hands over', async () => {
+    expect(failedIn(await build.play(sitesOf(layout).brokenPrimary))).toBeLessThanOrEqual(10);
+  });
+
+  it('subfolders that fail everywhere move no traffic', async () => {
+    const { answers } = await build.play(sitesOf(layout, BURST).brokenSubfolders);
+    expect(new Set(answers.map((one) => one?.server))).toEqual(new Set([PRIMARY]));
+  });
+});
+
+describe('behind a login', () => {
+  const layout = { prefix: '/api', subfolders: 2, perSecond: 10, hasLogin: true };
+  const { brokenPrimary, brokenSubfolders } = sitesOf(layout);
+
+  it('the primary responds alike on both sites, so only the standby can tell them apart', async () => {
+    const untilHandover = async (site: Site) => {
+      const { fetches } = await build.play(site);
+      const end = fetches.findIndex(({ server, purpose }) => server !== PRIMARY && purpose === 'visit');
+      return fetches.slice(0, Math.max(0, end));
+    };
+    const evidence = await untilHandover(brokenPrimary);
+    expect(evidence.filter(({ purpose }) => purpose === 'retest')).toMatchObject([{ status: 401 }]);
+    expect(await untilHandover(brokenSubfolders)).toEqual(evidence);
+  });
+
+  it('a primary that fails all of the prefix loses one request for each ejection of 2 s', async () => {
+    expect(failedIn(await build.play(brokenPrimary))).toBeLessThanOrEqual(8 + 15 / 2);
+  });
+
+  it('subfolders that fail everywhere move the traffic for at most 2 s', async () => {
+    expect(movedIn(await build.play(sitesOf(layout, BURST).brokenSubfolders))).toBeLessThanOrEqual(20);
+  });
+});
