@@ -123,6 +123,8 @@ export interface AttemptCount {
   readonly backend: string;
   readonly kind: 'first' | 'retry' | 'hedge';
   readonly outcome: AttemptOutcome;
+  /** They were answered with 404. Absent in the batches of earlier releases. */
+  readonly isNotFound?: boolean;
   readonly count: number;
   /** A sample of the times until the response headers or the failure. */
   readonly durationsMs: readonly number[];

@@ -6,7 +6,7 @@ import {
   addHistogram,
   type DurationHistogram,
 } from '../../core/monitoring/metrics/duration-histogram.ts';
-import type { AttemptCount, TelemetryBatch, TruncatedCount } from '../interfaces/telemetry.ts';
+import type { AttemptCount, TruncatedCount } from '../interfaces/telemetry.ts';
 import type { SecondCounters } from './second-counters.ts';
 
 /** The most backends in one interval. Further ones are counted under OTHER. */
@@ -55,15 +55,12 @@ export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
   if (isBackendsTruncation(item)) backendIn(ten, item).failed += item.count;
 }
 
-export function countNotFound(ten: BackendTens, item: TelemetryBatch['requests'][number]): void {
-  if (item.status === '404' && item.backend !== '') backendIn(ten, item).notFound += item.count;
-}
-
 /** O(sample). */
 export function countAttempts(ten: BackendTens, item: AttemptCount): void {
   const known = backendIn(ten, item);
   known.attempts += item.count;
   known.failed += failuresOf(item);
+  if (item.isNotFound) known.notFound += item.count;
   const weight = item.count / item.durationsMs.length;
   for (const durationMs of item.durationsMs) addDuration(known.durations, durationMs, weight);
 }

@@ -91,7 +91,9 @@ function samplesOf(batches: readonly TelemetryBatch[]): Iterable<Sample> {
     for (const one of truncated) countServed(one, one.second, 0, one.count);
     for (const one of attempts) {
       const { pool, backend, ten, kind, outcome } = one;
-      count('attempts', `${pool}/${backend}`, 10 * ten, one.count, failuresOf(one));
+      const ofBackend = [`${pool}/${backend}`, 10 * ten, one.count, failuresOf(one)] as const;
+      count('attempts', ...ofBackend);
+      count('most-attempts', ...ofBackend);
       // A retry takes the place of the attempt that failed before it.
       const failed = failuresOf(one) - (kind === 'retry' ? one.count : 0);
       for (const scope of ['fetches', 'most-fetches'] as const)

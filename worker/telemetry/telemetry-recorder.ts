@@ -41,7 +41,8 @@ export interface RequestRecord {
 }
 
 /** One attempt that has ended. */
-export interface AttemptSeen extends Pick<AttemptCount, 'pool' | 'backend' | 'kind' | 'outcome'> {
+export interface AttemptSeen
+  extends Pick<AttemptCount, 'pool' | 'backend' | 'kind' | 'outcome' | 'isNotFound'> {
   /** Epoch ms. */
   readonly endedAt: number;
   /** Until the response headers came, or the attempt failed. */
@@ -99,6 +100,7 @@ type AttemptLabels = readonly [
   outcome: AttemptCount['outcome'],
   kind: AttemptCount['kind'],
   pool: string,
+  isNotFound: 0 | 1,
 ];
 type MeasureLabels = readonly [name: MeasureCount['name'], label: string];
 
@@ -171,7 +173,7 @@ export class TelemetryRecorder {
     this.#attempts = new DurationCounts({
       random,
       countsMax: COUNTS_MAX,
-      beyondMax: ([ten, , outcome, kind]) => [ten, OTHER, outcome, kind, OTHER],
+      beyondMax: ([ten, , outcome, kind]) => [ten, OTHER, outcome, kind, OTHER, 0],
     });
     this.#measures = new DurationCounts({ random });
   }
@@ -189,8 +191,11 @@ export class TelemetryRecorder {
   }
 
   /** Counts an attempt that has ended. Its client's request schedules the flush. */
-  attempt({ pool, backend, kind, outcome, endedAt, durationMs }: AttemptSeen): void {
-    this.#attempts.add([Math.floor(endedAt / 10_000), backend, outcome, kind, pool], durationMs);
+  attempt({ pool, backend, kind, outcome, isNotFound, endedAt, durationMs }: AttemptSeen): void {
+    this.#attempts.add(
+      [Math.floor(endedAt / 10_000), backend, outcome, kind, pool, isNotFound ? 1 : 0],
+      durationMs,
+    );
   }
 
   /** `label`: the code of a refusal, or what a purge selects. */
@@ -406,12 +411,13 @@ export class TelemetryRecorder {
     }
     const attempts = this.#attempts
       .take()
-      .map(({ labels: [ten, backend, outcome, kind, pool], count, durationsMs }) => ({
+      .map(({ labels: [ten, backend, outcome, kind, pool, isNotFound], count, durationsMs }) => ({
         ten,
         pool,
         backend,
         kind,
         outcome,
+        ...(isNotFound === 1 && { isNotFound: true }),
         count,
         durationsMs,
       }));

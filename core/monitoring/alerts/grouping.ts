@@ -82,7 +82,7 @@ export function nextResolution({ open, closing }: Groups, nowMs: number): Step |
     const hasWaited = (one: ProblemRecord) => resolveAt(one, nowMs) <= nowMs;
     const others = closing.filter((one) => !closed.includes(one));
     // A problem that outlasts its leader gets an alert of its own. Until it is seen to, it keeps this one open, unless
-    // it is only a warning beside an error.
+    // it is only a warning beside an error, or one URL beside a backend or pool.
     const dueAgainAt = leader.lastAt + TOGETHER_MS;
     const mayLeave = (one: ProblemRecord) =>
       isActive(one, nowMs) && (lastingAt(one, nowMs) >= dueAgainAt || isMinorTo(leader, one));
@@ -187,7 +187,8 @@ const isBurst = ({ type, turnSince, lastAt }: ProblemRecord): boolean =>
   isOfRequests(type) && lastAt - turnSince < BURST_MS;
 
 const isMinorTo = (leader: ProblemRecord, problem: ProblemRecord): boolean =>
-  isUrlInOutage(problem, leader) || (rankOf(problem) === 0 && rankOf(leader) > 0);
+  (problem.type === 'url-failing' && leader.type !== 'url-failing') ||
+  (rankOf(problem) === 0 && rankOf(leader) > 0);
 
 const isUrlInOutage = ({ type }: ProblemRecord, leader: ProblemRecord): boolean =>
   type === 'url-failing' && rankOf(leader) === OUTAGE_RANK;

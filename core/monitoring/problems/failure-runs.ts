@@ -34,6 +34,8 @@ const RATIO_LIMITS = {
   'most-fetches': MOST,
   /** A backend's failed attempts, including those that a retry hid from the client. */
   attempts: ERROR_RATIO_MAX,
+  /** The same again, so that the errors of a broken URL do not date a backend's outage back. */
+  'most-attempts': MOST,
   /** A backend's 404 responses. */
   'not-found': NOT_FOUND_RATIO_MIN,
   /** Requests that match no route. */

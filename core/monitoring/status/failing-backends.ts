@@ -39,17 +39,30 @@ function pagesOf({ attempts, failed, notFound = 0 }: Counts = NONE): Attempts {
 const isSticky = ({ strategy, affinity }: Pool): boolean =>
   affinity.type !== 'none' || HASHING.includes(strategy.type);
 
+interface Ten {
+  readonly at: number;
+  readonly byId: Map<string, Counts>;
+  readonly all: Attempts;
+  /** From `at` until now: the attempts of the backends that have served something in that time. */
+  readonly ofServing: Attempts;
+}
+
+const hasServed = ({ attempts, failed }: Attempts): boolean => failed < attempts;
+
 export class PoolAttempts {
   /** The newest first. */
-  readonly #tens: { readonly at: number; readonly byId: Map<string, Counts>; readonly all: Attempts }[];
+  readonly #tens: Ten[];
   readonly #isSticky: boolean;
   /** The most failures of a URL of the pool that fails nearly always, and so on every backend. */
   readonly #ofBrokenUrl: number;
 
   constructor(name: string, { pools, routes }: Config, { tens = [], failing = [] }: Partial<StatsSeen>) {
+    const totals = new Map<string, Attempts>();
     this.#tens = tens.toReversed().map(({ second, backends }) => {
       const byId = new Map(Object.entries((Object.hasOwn(backends, name) && backends[name]) || {}));
-      return { at: 1_000 * second, byId, all: sum([...byId.values()]) };
+      for (const [id, counts] of byId) totals.set(id, plus(totals.get(id) ?? NONE, counts));
+      const ofServing = sum([...totals.values()].filter(hasServed));
+      return { at: 1_000 * second, byId, all: sum([...byId.values()]), ofServing };
     });
     this.#isSticky = isSticky(pools[name] as Pool);
     const isReached = (id: string) => {
@@ -64,11 +77,11 @@ export class PoolAttempts {
 
   /** True if the backend's last failure is long past, and it has served requests since. */
   hasRecovered(id: string, nowMs: number): boolean {
-    let hasServed = false;
+    let wasTried = false;
     for (const { at, byId } of this.#tens) {
       const { attempts, failed } = byId.get(id) ?? NONE;
-      if (failed > 0) return hasServed && nowMs - at > RECOVERED_MS;
-      hasServed ||= attempts > 0;
+      if (failed > 0) return wasTried && nowMs - at > RECOVERED_MS;
+      wasTried ||= attempts > 0;
     }
     return true;
   }
@@ -89,11 +102,13 @@ export class PoolAttempts {
   /** The longest period after `afterMs` in which the backend was far worse than its peers; null if there is none. */
   compare(id: string, afterMs: number): Comparison | null {
     let [own, peers] = [NONE, NONE];
-    const periods = this.#tens.flatMap(({ at, byId, all }) => {
+    const periods = this.#tens.flatMap(({ at, byId, all, ofServing }) => {
       if (at <= afterMs) return [];
       const ten = byId.get(id) ?? NONE;
       [own, peers] = [plus(own, ten), plus(peers, plus(all, ten, -1))];
-      return ten.failed > 0 ? { own, peers, since: at } : [];
+      // A peer that serves nothing is no standard of comparison, or two broken backends would hide each other.
+      const serving = hasServed(own) ? plus(ofServing, own, -1) : ofServing;
+      return ten.failed > 0 ? { own, peers: serving, since: at } : [];
     });
     // Hashing and sticky sessions send a broken URL or a refused client to one backend, which serves all others well.
     if ((this.#isSticky && own.failed < own.attempts) || 2 * this.#ofBrokenUrl > own.failed) return null;

@@ -9,7 +9,7 @@ import { clause } from '../../support/text/sentences.ts';
 import { isOfBackend, LASTING_MS, TOGETHER_MS } from '../problems/alert-rules.ts';
 import { poolsInUse } from '../problems/failing-pools.ts';
 import { hasRun } from '../problems/failing-urls.ts';
-import { ATTEMPTS_INTERVAL_MS, type FailureRun, MOST, runOf } from '../problems/failure-runs.ts';
+import { ATTEMPTS_INTERVAL_MS, type FailureRun, isGrowing, MOST, runOf } from '../problems/failure-runs.ts';
 import { type Finding, isOfRequests, isSame, type ProblemRecord } from '../problems/problem.ts';
 import { FIRST_VERSION, FLAPS_WITHIN_MS, type Observation } from '../problems/problem-log.ts';
 import { runChecks } from './evaluate-status.ts';
@@ -44,11 +44,23 @@ export function observationOf(inputs: Inputs, checks: readonly Check[], startedA
     if (!checks.includes(check)) return false;
     if (isOfRequests(type)) return !hasRun(problem, runs);
     if (type === 'purge-stuck') return purges.type === 'known';
-    return pools.type === 'known' && !isUntried(problem, pools.value.config, recorded);
+    return pools.type === 'known' && !isUntried(problem, pools.value.config, inputs);
   };
   const dismissalOf = (problem: ProblemRecord) =>
     pools.type === 'known' ? whyOutOfRotation(problem, pools.value.config) : undefined;
-  return { type: 'check', at: startedAt, findings: [...findings.values()], rulesOut, dismissalOf };
+  const found = [...findings.values()];
+  const continued = recorded.open
+    .filter((one) => one.overAt === null && !found.some((other) => isSame(one, other)) && !rulesOut(one))
+    .flatMap((one) => failureAfterEjection(one, recorded) ?? []);
+  return { type: 'check', at: startedAt, findings: [...found, ...continued], rulesOut, dismissalOf };
+}
+
+/** On a quiet site, a backend that is back from an ejection fails for a long time before it is ejected again. */
+function failureAfterEjection(problem: ProblemRecord, recorded: Recorded): Finding | null {
+  const { type, subject, what, turnSince, lastAt, lastingAt = lastAt } = problem;
+  const failedAt = failingAttemptsOf(subject, recorded)?.lastAt ?? 0;
+  if (type !== 'backend-down' || failedAt <= lastingAt) return null;
+  return { type, subject, what, since: turnSince, lastAt: Math.max(lastAt, failedAt), lastingAt: failedAt };
 }
 
 function findingOf(problem: Problem, inputs: Inputs, at: number): Finding | null {
@@ -72,7 +84,9 @@ function findingOf(problem: Problem, inputs: Inputs, at: number): Finding | null
     // An ejection outlasts a deploy, and ends while a backend still fails. So it has failed until its last failed
     // attempt, or its latest ejection: a dead backend gets too few attempts for a run.
     const run = failingAttemptsOf(subject, inputs.recorded);
-    finding.since = Math.min(since, (run?.since ?? since) + ATTEMPTS_INTERVAL_MS / 2);
+    // The run may have begun with the errors of a broken URL, while the backend served all others.
+    const mostSince = runOf(inputs.recorded.runs, 'most-attempts', subject)?.since ?? 0;
+    finding.since = Math.min(since, Math.max(run?.since ?? since, mostSince) + ATTEMPTS_INTERVAL_MS / 2);
     finding.lastingAt ??= Math.max(run?.lastAt ?? 0, problem.since ?? 0);
   }
   // A query can hold the secret of a route's condition, and alerts leave the deployment.
@@ -120,14 +134,18 @@ function failingAttemptsOf(subject: string, { runs }: Recorded): FailureRun | un
   return run && run.failed > MOST * run.requests ? run : undefined;
 }
 
-/** Passive health checks forget failures after some minutes, even if no request has been tried since. */
-function isUntried({ type, subject }: ProblemRecord, config: Config, recorded: Recorded): boolean {
+/** Ejections end, and passive health checks forget failures after some minutes, even if no request has succeeded since. */
+function isUntried(problem: ProblemRecord, config: Config, { recorded, nowMs }: Inputs): boolean {
+  const { type, subject } = problem;
   const [name = '', id] = subject.split('/');
   const pool = poolsInUse(config).includes(name) ? getOwn(config.pools, name) : undefined;
-  const isPassive =
-    type === 'backend-failing' || (!pool?.health && (type === 'backend-down' || type === 'pool-down'));
   const isInUse = pool?.backends.some((one) => isInRotation(one) && (id ?? one.id) === one.id) ?? false;
-  return isPassive && isInUse && failingAttemptsOf(subject, recorded)?.after.requests === 0;
+  const run = failingAttemptsOf(subject, recorded);
+  if (!isInUse || run?.after.requests !== 0) return false;
+  if (type === 'backend-failing') return true;
+  if (!pool?.health) return type === 'backend-down' || type === 'pool-down';
+  // Probes may pass while pages fail, so they decide only once the backend has had time to fail again.
+  return type === 'backend-down' && isGrowing({ lastAt: Math.max(problem.lastAt, run.lastAt) }, nowMs);
 }
 
 /** No event will report the recovery of a backend that was removed, or has lost its health check. */

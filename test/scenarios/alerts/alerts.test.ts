@@ -24,6 +24,15 @@ it.each([1, 2, 3, 4, 6, 33])('names each fault of site %i truly and in time, and
   expect((await playRight(withTwoFaults(seed))).failing).not.toEqual([]);
 });
 
+it.each([
+  ['a backend goes on failing after its ejection, while its probes pass', 14],
+  ['two of three backends fail', 60],
+  ['a backend of a cached site answers only 404', 62],
+  ['a backend freezes after a broken URL has failed on it', 100],
+])('names the faults when %s, on site %i', async (_, seed) => {
+  expect((await playRight(withTwoFaults(seed))).failing).not.toEqual([]);
+});
+
 // Site 5 drains and restarts one server four times.
 it.each([1, 2, 5])('sends nothing for a deploy and stray errors on site %i', async (seed) => {
   expect((await playRight(controlOf(seed))).messages).toEqual([]);

@@ -306,6 +306,20 @@ describe('the recorder', () => {
     expect(bench.arrived.at(-1)?.attempts?.at(-1)).toMatchObject(merged);
   });
 
+  it('counts the attempts that got 404 apart', async () => {
+    const bench = recorderBench();
+    const attempt = { pool: 'web', backend: 'a', kind: 'first', outcome: 'answered' } as const;
+    for (const isNotFound of [false, true, true])
+      bench.recorder.attempt({ ...attempt, isNotFound, endedAt: 0, durationMs: 1 });
+    bench.request();
+    await bench.pass(3_000);
+    const counts = bench.arrived.at(-1)?.attempts?.map(({ isNotFound, count }) => [isNotFound, count]);
+    expect(counts).toEqual([
+      [undefined, 1],
+      [true, 2],
+    ]);
+  });
+
   it('is bounded in counters and events, and reports what it dropped', async () => {
     const bench = recorderBench();
     bench.become('down');

@@ -376,7 +376,16 @@ function countAttempt<End extends AttemptEnding>(
   ctx.state.fault = fault;
   const durationMs = endedAt - startedAt;
   const outcome = fault === null || fault === 'backend' ? outcomeOf(end) : 'given-up';
-  ctx.edge.telemetry.attempt({ pool: pool.name, backend: backend.id, kind, outcome, endedAt, durationMs });
+  const isNotFound = outcome === 'answered' && end.type === 'responded' && end.response.status === 404;
+  ctx.edge.telemetry.attempt({
+    pool: pool.name,
+    backend: backend.id,
+    kind,
+    outcome,
+    isNotFound,
+    endedAt,
+    durationMs,
+  });
   return { backend, kind, startedAt, endedAt, end, fault };
 }
 

@@ -244,6 +244,14 @@ it.each<[string, Fault[], string[]]>([
   expect(lines(faults)).toEqual(expected);
 });
 
+it('a URL that nobody requests again does not keep the warning for a backend open', () => {
+  const heard = lines([
+    [0, 100, 'backend-down web/a'],
+    [0, 1_000, url('a'), { lastAt: 50_000 }],
+  ]);
+  expect(heard.at(-1)).toBe('190 ended web/a -web/a +/a');
+});
+
 it('a receiver of errors gets no warning, but a URL for which Roundel itself returns errors', () => {
   const cause = { type: 'request-failed', subject: 'site', what: 'timeout' };
   const faults: Fault[] = [

@@ -683,6 +683,15 @@ describe('a backend that fails far more often than its peers', () => {
     expect(named({ tens: tensOf(0, 1) })).toEqual([]);
   });
 
+  it('is compared only with the peers that serve something', () => {
+    const of = (attempts: number, failed: number) => ({ ...ten(failed), attempts });
+    const afterTen = (b: object, c: object) =>
+      named({ tens: [{ second: NOW / 1_000 - 10, backends: { web: { a: of(15, 15), b, c } } }] });
+    expect(afterTen(of(15, 15), of(15, 0))).toEqual(['web/a', 'web/b']);
+    expect(afterTen(of(15, 15), of(15, 15))).toEqual([]);
+    expect(afterTen(of(15, 13), of(15, 0))).toEqual([]);
+  });
+
   it('is not named for a URL that always fails, or for an outage that is over', () => {
     const failing = [{ route: 'all', url: '/pay', requests: 6, failed: 6, since: NOW }];
     expect(named({ tens: tensOf(), failing })).toEqual([]);
