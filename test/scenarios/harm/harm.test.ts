@@ -6,8 +6,11 @@ import { openNodePlayer, type Player } from './run.ts';
 
 /** Small sites with a page that is published, relayed statuses, long polls and one-time links, and a pause despite `fall`. */
 const QUICK_SEEDS = [37, 38, 49, 52];
-/** These have a slow search, busy servers with one worker, and a broken folder behind a single endpoint, beside a standby. */
-const RARE_SEEDS = [75, 105, 260];
+/**
+ * These have a slow search, busy servers with one worker, a broken folder behind a single endpoint beside a standby, and
+ * a sticky backend whose last place is held by a POST.
+ */
+const RARE_SEEDS = [75, 105, 260, 967];
 /** These have a standby, sticky sessions in one and in two processes, and a fallback pool. */
 const CROWD_SEEDS = [13, 182, 294, 358];
 const SEEDS = Array.from({ length: Number(process.env.ROUNDEL_TEST_HARM_SEEDS ?? 40) }, (_, i) => i + 1);

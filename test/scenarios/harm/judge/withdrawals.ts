@@ -78,8 +78,14 @@ export const inFlightAt = (
   atMs: number,
 ): number =>
   fetchesBetween(site, history, isolate, server).filter(
-    ({ sentMs, endedMs }) => sentMs <= atMs && atMs <= endedMs + RELEASE_MS,
+    (fetch) => fetch.sentMs <= atMs && atMs <= passedOnAt(fetch, history) + RELEASE_MS,
   ).length;
+
+/** The response to a POST is passed on only after the cache has invalidated its URL, which takes a round trip. */
+function passedOnAt({ visit, server, status, endedMs }: Fetch, { answers }: History): number {
+  const answer = answers[visit ?? -1];
+  return answer?.server === server && answer.status === status ? Math.max(endedMs, answer.atMs) : endedMs;
+}
 
 const fetchesBetween = (
   { visits }: Site,
