@@ -91,6 +91,10 @@ describe('around the subfolders that fail', () => {
     expect(chosen(served(UNFIT))).toBe('/api/');
   });
 
+  it('takes a page of another route on the same host', () => {
+    expect(chosen(served([page('/api/cart', 'a.test', 'other')]))).toBe('/api/cart');
+  });
+
   it('lets the pages take turns once they have failed', () => {
     const pages = served([page('/api/cart'), page('/api/news')]);
     pages.recordFailed(page('/api/cart'), 1);

@@ -252,6 +252,18 @@ it('a URL that nobody requests again does not keep the warning for a backend ope
   expect(heard.at(-1)).toBe('190 ended web/a -web/a +/a');
 });
 
+it.each([
+  ['a warning leaves the alert of an error', A, 'backend-down web/b', true],
+  ['a warning stays in that of another', 'backend-down web/a', 'backend-down web/b', false],
+  ['a URL stays in that of another', url('a'), url('b'), false],
+])('%s', (_, leader, member, leaves) => {
+  const heard = play([
+    [0, 100, leader],
+    [0, 1_000, member, { lastAt: 50_000 }],
+  ]);
+  expect(heard.find(({ state }) => state === 'ended')?.second === 190).toBe(leaves);
+});
+
 it('a receiver of errors gets no warning, but a URL for which Roundel itself returns errors', () => {
   const cause = { type: 'request-failed', subject: 'site', what: 'timeout' };
   const faults: Fault[] = [

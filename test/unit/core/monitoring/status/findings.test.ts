@@ -17,9 +17,20 @@ interface Situation {
   readonly failed: number;
   readonly servedSince?: number;
   readonly type?: string;
+  readonly overAt?: number;
+  /** Of the run of failures. */
+  readonly subject?: string;
 }
 
-function problemAfterCheck({ hasProbes = true, seen, failed, servedSince = 0, type }: Situation) {
+function problemAfterCheck({
+  hasProbes = true,
+  seen,
+  failed,
+  servedSince = 0,
+  type,
+  overAt,
+  subject = 'web/a',
+}: Situation) {
   const web = { backends: [{ id: 'a', url: 'http://a.test' }], ...(hasProbes && { health: { path: '/' } }) };
   const parsed = parseConfig({ pools: { web }, routes: [{ id: 'all', pool: 'web' }] });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
@@ -33,12 +44,13 @@ function problemAfterCheck({ hasProbes = true, seen, failed, servedSince = 0, ty
     turnSince: span.since,
     times: 1,
     returns: 0,
-    overAt: null,
+    overAt: overAt ?? null,
     quietMs: 20_000,
   };
   const run: FailureRun = {
     ...span,
     scope: 'attempts',
+    subject,
     requests: 9,
     failed: 9,
     lastAt: ago(failed),
@@ -65,8 +77,11 @@ it.each<[string, Situation, boolean]>([
   ['it has just failed again', { seen: 90, failed: 60 }, true],
   ['only its probes have reached it for a minute', { seen: 61, failed: 100 }, false],
   ['nothing has reached it for a minute', { seen: 61, failed: 100, hasProbes: false }, true],
+  ['it has only been worse than its peers', { seen: 61, failed: 100, type: 'backend-failing' }, true],
+  ['only another backend has failed', { seen: 15, failed: 20, subject: 'web/b' }, false],
+  ['an earlier check has seen its end', { seen: 15, failed: 20, overAt: NOW }, false],
   ['it has served a request', { seen: 15, failed: 20, servedSince: 1 }, false],
-])('a backend stays down if %s: %j, %s', (_, situation, isOpen) => {
+])("whether a backend's problem stays open if %s", (_, situation, isOpen) => {
   expect(problemAfterCheck(situation)?.overAt === null).toBe(isOpen);
 });
 
