@@ -6,7 +6,7 @@ import {
   addHistogram,
   type DurationHistogram,
 } from '../../core/monitoring/metrics/duration-histogram.ts';
-import type { AttemptCount, TruncatedCount } from '../interfaces/telemetry.ts';
+import type { AttemptCount, TelemetryBatch, TruncatedCount } from '../interfaces/telemetry.ts';
 import type { SecondCounters } from './second-counters.ts';
 
 /** The most backends in one interval. Further ones are counted under OTHER. */
@@ -17,7 +17,9 @@ export interface BackendTen {
   readonly backend: string;
   attempts: number;
   failed: number;
+  /** Responses to clients. */
   notFound: number;
+  notFoundAttempts: number;
   readonly durations: DurationHistogram;
 }
 
@@ -39,7 +41,15 @@ function backendIn(ten: BackendTens, item: Pick<BackendTen, 'pool' | 'backend'>)
   const isFull = ten.size >= BACKENDS_MAX && !ten.has(keyOf(item.pool, item.backend));
   const [pool, backend] = isFull ? [OTHER, OTHER] : [item.pool, item.backend];
   const key = keyOf(pool, backend);
-  const known = ten.get(key) ?? { pool, backend, attempts: 0, failed: 0, notFound: 0, durations: new Map() };
+  const known = ten.get(key) ?? {
+    pool,
+    backend,
+    attempts: 0,
+    failed: 0,
+    notFound: 0,
+    notFoundAttempts: 0,
+    durations: new Map(),
+  };
   ten.set(key, known);
   return known;
 }
@@ -55,12 +65,16 @@ export function countTruncated(ten: BackendTens, item: TruncatedCount): void {
   if (isBackendsTruncation(item)) backendIn(ten, item).failed += item.count;
 }
 
+export function countNotFound(ten: BackendTens, item: TelemetryBatch['requests'][number]): void {
+  if (item.status === '404' && item.backend !== '') backendIn(ten, item).notFound += item.count;
+}
+
 /** O(sample). */
 export function countAttempts(ten: BackendTens, item: AttemptCount): void {
   const known = backendIn(ten, item);
   known.attempts += item.count;
   known.failed += failuresOf(item);
-  if (item.isNotFound) known.notFound += item.count;
+  if (item.isNotFound) known.notFoundAttempts += item.count;
   const weight = item.count / item.durationsMs.length;
   for (const durationMs of item.durationsMs) addDuration(known.durations, durationMs, weight);
 }
@@ -72,6 +86,7 @@ export function mergeTens(tens: RingSeen['tens']): BackendTens {
     sum.attempts += one.attempts;
     sum.failed += one.failed;
     sum.notFound += one.notFound;
+    sum.notFoundAttempts += one.notFoundAttempts;
     addHistogram(sum.durations, one.durations);
   }
   return all;
@@ -84,18 +99,20 @@ type Stored = readonly [
   failed: number,
   durations: [number, number][],
   notFound?: number,
+  notFoundAttempts?: number,
 ];
 
 export function encodeTens(ten: BackendTens): string {
   return JSON.stringify(
     [...ten.values()].map(
-      ({ pool, backend, attempts, failed, durations, notFound }): Stored => [
+      ({ pool, backend, attempts, failed, durations, notFound, notFoundAttempts }): Stored => [
         pool,
         backend,
         attempts,
         failed,
         [...durations].map(([bucket, weight]) => [bucket, Math.round(weight * 100) / 100]),
         notFound,
+        notFoundAttempts,
       ],
     ),
   );
@@ -105,9 +122,9 @@ export function encodeTens(ten: BackendTens): string {
 export function decodeTens(text: string): BackendTens {
   const stored = text === '' ? [] : (JSON.parse(text) as Stored[]);
   return new Map(
-    stored.map(([pool, backend, attempts, failed, durations, notFound = 0]) => [
+    stored.map(([pool, backend, attempts, failed, durations, notFound = 0, notFoundAttempts = notFound]) => [
       keyOf(pool, backend),
-      { pool, backend, attempts, failed, notFound, durations: new Map(durations) },
+      { pool, backend, attempts, failed, notFound, notFoundAttempts, durations: new Map(durations) },
     ]),
   );
 }

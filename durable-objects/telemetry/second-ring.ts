@@ -6,6 +6,7 @@ import { hasColumn, hasTable } from '../storage/has-column.ts';
 import {
   type BackendTens,
   countAttempts,
+  countNotFound,
   countTruncated,
   decodeTens,
   encodeTens,
@@ -102,7 +103,11 @@ export class SecondRing {
       seconds?.set(second, counters);
       return counters;
     };
-    for (const item of requests) countInSecond(countersOf(item), item, item.count, item.durationsMs);
+    for (const item of requests) {
+      countInSecond(countersOf(item), item, item.count, item.durationsMs);
+      const backends = rowOf(Math.floor(item.second / 10))?.backends;
+      if (backends !== undefined) countNotFound(backends, item);
+    }
     for (const item of notCached) countNotCached(countersOf(item).notCached, item.cache, item.count);
     for (const item of truncated) {
       countersOf(item).truncated += item.count;

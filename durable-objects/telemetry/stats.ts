@@ -170,12 +170,13 @@ function countsOf(counters: SecondCounters): Counts & Pick<StatsSecond, 'pools'>
 
 function backendsOf(seen: BackendTens): StatsTenSeconds['backends'] {
   const pools = new Map<string, [string, BackendTraffic][]>();
-  for (const { pool, backend, attempts, failed, notFound, durations } of seen.values()) {
+  for (const { pool, backend, attempts, failed, notFound, notFoundAttempts, durations } of seen.values()) {
     const figures = {
       // A body may break off after the interval in which its attempt was counted.
       attempts: Math.max(attempts, failed),
       failed,
       ...(notFound > 0 && { notFound }),
+      ...(notFoundAttempts > 0 && { notFoundAttempts }),
       ...latencyOf(durations),
       meanMs: meanMs(durations),
     };

@@ -125,7 +125,9 @@ export const statusSchema = z
     sinceFailures: z
       .object({ since: z.int().describe('Epoch ms.'), errorRatio: z.number() })
       .optional()
-      .describe('While requests are failing, the error ratio from the start of that problem.'),
+      .describe(
+        'While requests are failing, the error ratio from the start of that problem. During an outage, it leaves out the requests after the latest failures.',
+      ),
     pools: z
       .record(
         z.string(),

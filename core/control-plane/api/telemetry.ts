@@ -61,7 +61,8 @@ const quantilesSchema = z
 const backendTrafficSchema = z.object({
   attempts: z.number().describe('Requests to the backend, including retries.'),
   failed: z.number().describe('Requests with no response, a 5xx response or a truncated body.'),
-  notFound: z
+  notFound: z.number().optional().describe('Its 404 responses to clients; missing if there are none.'),
+  notFoundAttempts: z
     .number()
     .optional()
     .describe('The attempts that it answered with 404; missing if there are none.'),

@@ -8,7 +8,7 @@ import { HASHING } from '../../strategy-traits.ts';
 import { NOT_FOUND_MIN, NOT_FOUND_RATIO_MIN } from '../problems/failure-runs.ts';
 import type { StatsSeen } from './status-inputs.ts';
 
-type Counts = Attempts & Pick<BackendTraffic, 'notFound'>;
+type Counts = Attempts & Pick<BackendTraffic, 'notFoundAttempts'>;
 
 export interface Comparison {
   readonly own: Attempts;
@@ -32,8 +32,8 @@ const plus = (a: Attempts, b: Attempts, sign = 1): Attempts => ({
 const sum = (counts: readonly Attempts[]): Attempts => counts.reduce((a, b) => plus(a, b), NONE);
 
 /** Counts 404s as failures. It leaves out failed attempts, which do not show whether the page exists. */
-function pagesOf({ attempts, failed, notFound = 0 }: Counts = NONE): Attempts {
-  return { attempts: attempts - failed, failed: Math.min(notFound, attempts - failed) };
+function pagesOf({ attempts, failed, notFoundAttempts = 0 }: Counts = NONE): Attempts {
+  return { attempts: attempts - failed, failed: Math.min(notFoundAttempts, attempts - failed) };
 }
 
 const isSticky = ({ strategy, affinity }: Pool): boolean =>

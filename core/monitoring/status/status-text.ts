@@ -80,7 +80,7 @@ function figures(status: StatusReport, nowMs: number): string {
       `${Math.round(10 * traffic.requestsPerSecond) / 10} requests/s, ` +
         `${sinceFailures ? '' : `${percent(traffic.errorRatio)} failed, `}${percent(traffic.hitRatio)} ` +
         `cache hit ratio (of cache lookups), p99 ${traffic.p99Ms ?? '–'} ms${fiveMinutes ? ', over five minutes' : ''}`,
-    sinceFailures && `${percent(sinceFailures.errorRatio)} of all requests failed since the problem began`,
+    sinceFailures && `${percent(sinceFailures.errorRatio)} of all requests failed during the problem`,
     usable.length > 0 && usable.join(', '),
     shards && `${shards.working} of ${shards.total} shards accept writes`,
     cluster &&

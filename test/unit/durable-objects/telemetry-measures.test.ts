@@ -5,10 +5,11 @@ import {
   BOUNDS_SECONDS,
   emptyBuckets,
 } from '../../../core/monitoring/metrics/duration-buckets.ts';
-import type { AttemptCount } from '../../../durable-objects/interfaces/telemetry.ts';
+import type { AttemptCount, TelemetryBatch } from '../../../durable-objects/interfaces/telemetry.ts';
 import {
   type BackendTens,
   countAttempts,
+  countNotFound,
   decodeTens,
   encodeTens,
 } from '../../../durable-objects/telemetry/backend-tens.ts';
@@ -54,6 +55,18 @@ describe('MeasureRegistry', () => {
 });
 
 describe('the counters of attempts at backends over ten seconds', () => {
+  it('keep the 404s of attempts apart from those that clients got, which is all that earlier releases stored', () => {
+    const ten: BackendTens = new Map();
+    countAttempts(ten, attempts({ count: 4, isNotFound: true }));
+    const responses = { pool: 'web', backend: 'a', status: '404', count: 2 };
+    countNotFound(ten, responses as TelemetryBatch['requests'][number]);
+    const [stored, earlier] = [encodeTens(ten), '[["web","a",4,0,[],3]]'].map((text) => [
+      ...decodeTens(text).values(),
+    ]);
+    expect(stored).toMatchObject([{ notFound: 2, notFoundAttempts: 4 }]);
+    expect(earlier).toMatchObject([{ notFound: 3, notFoundAttempts: 3 }]);
+  });
+
   it('are the same after encoding and decoding, and lose no attempt if there are more backends than the limit', () => {
     const ten: BackendTens = new Map();
     countAttempts(ten, attempts({ count: 3, durationsMs: [1, 300] }));

@@ -611,7 +611,13 @@ it.each([
 describe('a backend that answers with 404', () => {
   /** Each row is ten seconds, the oldest first, with the 404s among 20 requests to each backend. */
   function named(rows: readonly number[][], change: Partial<StatusInputs> = {}): string[] {
-    const traffic = (notFound: number) => ({ attempts: 20, failed: 0, notFound, p50Ms: 1, p99Ms: 1 });
+    const traffic = (notFoundAttempts: number) => ({
+      attempts: 20,
+      failed: 0,
+      notFoundAttempts,
+      p50Ms: 1,
+      p99Ms: 1,
+    });
     const tens = rows.map((row, i) => ({
       second: NOW / 1_000 - 10 * (rows.length - i),
       backends: { web: Object.fromEntries(row.map((count, j) => ['abc'[j], traffic(count)])) },
@@ -638,7 +644,7 @@ describe('a backend that answers with 404', () => {
     const idle = { second: NOW / 1_000 - 20, backends: { web: { b } } };
     const busy = {
       second: NOW / 1_000 - 10,
-      backends: { web: { a: { ...b, attempts: responses + 2, notFound: 10 }, b } },
+      backends: { web: { a: { ...b, attempts: responses + 2, notFoundAttempts: 10 }, b } },
     };
     const stats = known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, tens: [idle, busy] });
     expect(status({ stats }).problems).toMatchObject(problems);
