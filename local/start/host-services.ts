@@ -9,6 +9,7 @@ import { serveBackupFolder } from '../backup/backup-folder.ts';
 import { findBundle } from '../bundle/find-bundle.ts';
 import { DiskKeeper } from '../disk/disk-keeper.ts';
 import { serveDiskSpace } from '../disk/disk-service.ts';
+import { isAdmissionAvailable } from '../supervision/admission/is-available.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { callersFolder } from '../support/repository.ts';
 import { type Generation, pathOf } from '../workerd/edge-processes.ts';
@@ -84,6 +85,7 @@ export async function startHostServices(
       ...copy?.variables,
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
+      ...(!options.plain && (await isAdmissionAvailable()) ? { ROUNDEL_ADMISSION: 'yes' } : {}),
       ...(member ? {} : { ROUNDEL_CORRUPTION_KEY: randomUUID() }),
       ...(accessLog ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
     },

@@ -260,7 +260,7 @@ function createDeployment(first: Env, replicas: Replicas | null): Deployment {
         get: (id, options) => bound('SHARD_REPLICA').get(id as DurableObjectId, options),
       },
       sharesThread: env.ROUNDEL_ONE_MACHINE !== undefined,
-      isSupervised,
+      hasConnectionLimit: env.ROUNDEL_ADMISSION !== undefined,
       now,
       newRequestId,
       waitUntil,

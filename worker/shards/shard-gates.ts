@@ -36,9 +36,9 @@ export interface GateDependencies extends Background {
   failed?(): void;
   /**
    * A supervisor limits the connections, and with them the waiting lookups. Elsewhere the length of their queue must
-   * keep them within an isolate's memory.
+   * keep them within an isolate's memory, or a process's file descriptors.
    */
-  readonly isSupervised?: boolean;
+  readonly hasConnectionLimit?: boolean;
 }
 
 interface Operation<O> {
@@ -114,11 +114,11 @@ export class ShardGates {
   }
 }
 
-function limitsOf(lane: Lane, { isSupervised }: GateDependencies): GateLimits {
+function limitsOf(lane: Lane, { hasConnectionLimit }: GateDependencies): GateLimits {
   const isLarge = lane.startsWith('large');
   if (!isLarge && !lane.startsWith('lookup')) return CALL_LIMITS;
   const limits = isLarge ? LARGE_LOOKUP_LIMITS : LOOKUP_LIMITS;
-  return isSupervised ? { ...limits, queueMax: Number.POSITIVE_INFINITY } : limits;
+  return hasConnectionLimit ? { ...limits, queueMax: Number.POSITIVE_INFINITY } : limits;
 }
 
 function withShardNamed<O extends { readonly type: 'replied' }>(

@@ -1,15 +1,13 @@
 // Admission control for a self-hosted server. While a workerd process is full, the supervisor takes the new connections
 // to its ports and refuses them. Open connections are not affected.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connectionsMaxOf } from '../../../core/support/overload/descriptor-budget.ts';
 import { sentenceOf } from '../../support/start-error.ts';
 import { countConnections } from '../../workerd/count-connections.ts';
 import type { Listener } from '../../workerd/edge-processes.ts';
 import { descriptorLimit } from '../../workerd/process-table.ts';
 import type { ListeningProcess, ServedEdge } from '../../workerd/serve-edge.ts';
-import { canSharePorts } from '../../workerd/shared-port.ts';
-import { canCallOnSockets } from '../../workerd/socket-calls.ts';
 import { Diversion, prepareDiversion } from './diversion.ts';
+import { isAdmissionAvailable } from './is-available.ts';
 import { ProcessLoad } from './process-load.ts';
 import { type Events, RefusalReports } from './refusal-reports.ts';
 import { Refusals } from './refusals.ts';
@@ -57,14 +55,14 @@ export class Admission {
       ...edge.admin,
       socketPath: () => this.#leastLoaded()?.ownSocket ?? null,
       isReady,
-      connectionsMax: Math.min(REFUSED_CONNECTIONS_MAX, 2 * connectionsMaxOf(this.#limit)),
+      connectionsMax: Math.min(REFUSED_CONNECTIONS_MAX, this.#limit / 2),
       onRefusal: () => this.#reports.count(),
     });
   }
 
   /** Runs until `stop`. On a system that lacks the means, it does nothing. */
   async run(): Promise<void> {
-    if (!canCallOnSockets() || !(await canSharePorts())) return;
+    if (!(await isAdmissionAvailable())) return;
     while (!this.#isStopped) {
       this.#findProcesses();
       const startedAt = performance.now();
@@ -128,7 +126,8 @@ export class Admission {
     for (const [address, diversion] of this.#diversions) {
       if (wanted.includes(address)) continue;
       this.#diversions.delete(address);
-      await diversion?.close();
+      // workerd gets connections again at once, so the checks must go on.
+      void diversion?.close();
     }
   }
 

@@ -10,9 +10,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { SharedSocket } from '../../workerd/shared-port.ts';
 import { selectSocket } from '../../workerd/socket-calls.ts';
 
-/** A flood that never lets the accept queue run empty must not prolong the diversion. */
-const CLOSING_TURNS_MAX = 500;
 const BACKLOG = 4_096;
+/** Node accepts one connection in each turn. A flood that never lets the queue run empty must not keep a socket open. */
+const CLOSING_TURNS_MAX = 2 * BACKLOG;
 
 /** Whether each socket that has been prepared has got the program. */
 const hasProgram = new WeakMap<SharedSocket, boolean>();
@@ -27,7 +27,6 @@ export function prepareDiversion(socket: SharedSocket, processes: number): void 
 
 export class Diversion {
   readonly #servers: Server[];
-  #accepted = 0;
 
   /** `socket`: one of workerd's at that address, which has been prepared. */
   static async open(
@@ -50,23 +49,30 @@ export class Diversion {
   }
 
   private constructor(sockets: number, onConnection: (connection: Socket) => void) {
-    const accept = (connection: Socket) => {
-      this.#accepted++;
-      onConnection(connection);
-    };
     this.#servers = Array.from({ length: sockets }, () =>
-      createServer({ allowHalfOpen: true }, accept)
+      createServer({ allowHalfOpen: true }, onConnection)
         .on('error', () => {})
         .unref(),
     );
   }
 
-  /** Closing a socket resets the connections in its accept queue, so this waits for a turn in which none arrives. */
+  /** The idle sockets close first, which ends the diversion. The busy one then gets only its share of the connections. */
   async close(): Promise<void> {
-    for (let turns = 0, seen = -1; seen !== this.#accepted && turns < CLOSING_TURNS_MAX; turns++) {
-      seen = this.#accepted;
-      await nextTurn();
-    }
-    for (const server of this.#servers) server.close();
+    await Promise.all(this.#servers.map(closeWhenIdle));
   }
+}
+
+/** Closing a socket resets the connections in its accept queue, so this waits for a turn in which none arrives. */
+async function closeWhenIdle(server: Server): Promise<void> {
+  let hasAccepted = true;
+  server.on('connection', () => {
+    hasAccepted = true;
+  });
+  // The first turn may end without a poll for connections.
+  await nextTurn();
+  for (let turns = 0; hasAccepted && turns < CLOSING_TURNS_MAX; turns++) {
+    hasAccepted = false;
+    await nextTurn();
+  }
+  server.close();
 }

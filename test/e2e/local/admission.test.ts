@@ -1,6 +1,7 @@
 // A self-hosted server that is full: what new connections get, and what goes on working. A low limit on descriptors
 // lets a small crowd stand for a large one.
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { connectionsMaxOf } from '../../../core/support/overload/descriptor-budget.ts';
@@ -271,3 +272,18 @@ it('names the cause of a crash for lack of descriptors', {
   await waitUntil(async () => (await events('process-crashed').catch(() => [])).length > 0);
   expect((await cli(['status'])).stdout).toMatch(/ran out of file descriptors.*LimitNOFILE/s);
 });
+
+// Without the protection, the limit on waiting lookups is all that keeps a crowd at one URL within the descriptors.
+it.for([
+  [[], true],
+  [['--plain'], false],
+] as const)(
+  'with the flags %j, tells the Worker whether connections are limited: %s',
+  { ...WITH_ADMISSION, tags: 'slow' },
+  async ([args, isLimited], test) => {
+    const { workerd } = await startService(test, { args });
+    expect(readFileSync(`/proc/${workerd(0)}/environ`, 'utf8').includes('ROUNDEL_ADMISSION=')).toBe(
+      isLimited,
+    );
+  },
+);

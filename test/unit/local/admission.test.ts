@@ -1,6 +1,7 @@
 // What admission control assumes of Linux, on real sockets, and how it reports refusals.
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -56,6 +57,23 @@ describe('on Linux', onlyIf(canCallOnSockets() && (await canSharePorts()), 'need
       expect(await afterMore()).toEqual({ own: 100, diverted: 50 });
     },
   );
+
+  it('resets none of the connections that are queued when a diversion ends', async () => {
+    const socket = await listen(() => {}, true);
+    const limit = Number(readFileSync('/proc/sys/net/core/somaxconn', 'utf8'));
+    const count = Math.min(700, limit);
+    let taken = 0;
+    prepareDiversion(socket, 1);
+    const diversion = await Diversion.open(socket, 1, (connection) => {
+      taken++;
+      connection.destroy();
+    });
+    // This process accepts nothing while it waits for the child.
+    const script = `for (1..${count}) { IO::Socket::INET->new("${HOST}:${socket.port}") or exit 1 }`;
+    expect(spawnSync('perl', ['-MIO::Socket::INET', '-e', script]).status).toBe(0);
+    await diversion.close();
+    expect(taken).toBe(count);
+  });
 
   it('counts accepted and queued connections apart', async () => {
     let accepted = 0;

@@ -22,7 +22,7 @@ const GROUP = {
 } as unknown as ShardGroup;
 const NEVER = new Promise<void>(() => {});
 
-function setUp(serve: (member: number) => Promise<unknown>, isSupervised = false) {
+function setUp(serve: (member: number) => Promise<unknown>, hasConnectionLimit = false) {
   const shard = { serve, calledAt: [] as number[], shed: 0 };
   const get = vi.fn();
   const caller = new ShardCaller({
@@ -34,7 +34,7 @@ function setUp(serve: (member: number) => Promise<unknown>, isSupervised = false
     header: () => ({ protocol: 2, mapEpoch: 1, configVersion: 1, healthEpoch: 1 }),
     onReplyHeader: () => {},
     shed: () => shard.shed++,
-    isSupervised,
+    hasConnectionLimit,
   });
   const attempt = async (_: unknown, { member }: { member: number }) => {
     shard.calledAt.push(Date.now());
