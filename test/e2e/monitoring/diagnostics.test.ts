@@ -33,6 +33,12 @@ beforeAll(async () => {
           pool: 'web',
           cache: { enabled: true },
         },
+        {
+          id: 'shop',
+          match: { paths: ['/renewed'] },
+          pool: 'web',
+          cache: { enabled: true, sessionCookies: ['sid'] },
+        },
         { id: 'locked', match: { paths: ['/locked'] }, deny: ['0.0.0.0/0', '::/0'], pool: 'web' },
         { id: 'closed', match: { paths: ['/closed'], methods: ['GET'] }, respond: { status: 503 } },
         { id: 'api', match: { paths: ['/api/*'] }, pool: 'web' },
@@ -96,6 +102,18 @@ describe('why a response is not cached', () => {
       notCached?.reasons,
     );
     expect(JSON.stringify(await product.api.cacheUse(100))).not.toMatch(/secret|hidden/);
+  });
+
+  it('blames the cookie that a 304 sets', async () => {
+    script({ on: '/renewed', times: 1, answer: `200\n${TTL}\nAge: 100\nETag: "a"` });
+    await get('/renewed');
+    await product.settled();
+    script({ on: '/renewed', answer: '304\nETag: "a"\nSet-Cookie: lang=secret' });
+    expect((await get('/renewed')).headers.get('cache-status')).toContain('fwd-status=304');
+    const { notCached } = await explain('/renewed');
+    expect(notCached?.reasons).toContainEqual(
+      expect.objectContaining({ reason: 'set-cookie', header: 'set-cookie: lang=…' }),
+    );
   });
 
   it('has no reason for an ordinary miss, but for a reload and for variants by cookie', async () => {

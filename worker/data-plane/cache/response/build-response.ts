@@ -90,7 +90,7 @@ export async function respondFromStale(
 
 /** Records that a stale response is served, and returns its Cache-Status. */
 export function noteStale(ctx: RequestContext, fromStale: FromStale, isStored: boolean): CacheStatus {
-  const { cached, origin, stored, reason } = fromStale;
+  const { cached, origin, stored, reason, isWithdrawn } = fromStale;
   ctx.state.stored = stored;
   ctx.state.isFallback = fallbackOf(stored) !== null;
   if (origin?.response.status === 304) {
@@ -98,8 +98,9 @@ export function noteStale(ctx: RequestContext, fromStale: FromStale, isStored: b
     const fields = [...stored.fields, ...origin.response.fields.filter(([name]) => name === 'age')];
     noteMiss(ctx, {
       lookupReason: cached.reason,
-      notStored: fromStale.keepMs === 0 && isIdentityRefusal(reason) ? reason : null,
-      stored,
+      notStored: isWithdrawn || (fromStale.keepMs === 0 && isIdentityRefusal(reason)) ? reason : null,
+      // If the 304's own headers forbid storing, the expiry of the stored response is not to blame.
+      stored: isWithdrawn ? null : stored,
       response: { status: stored.status, fields },
     });
   }
