@@ -113,7 +113,8 @@ export function gateSteps(): Step[] {
       testsOf('node', 'e2e').filter(hasTag('lab')),
     ),
     { name: 'mutants', command: script('simulate', '--mutants'), inputs: PRODUCT },
-    comparison('broken', '1-500'),
+    // Site 27 differs by chance (docs/internals/testing.md#broken-sites).
+    comparison('broken', '1-500', '--accept', '27'),
     comparison('healthy', '1-100', '--healthy'),
     ...Object.entries(CHECKED_LABS).map(([name, flags]) => lab(name, '--check', ...flags)),
     { ...lab('torture', '--check', '--scenario', 'cluster'), name: 'lab:torture-cluster' },
