@@ -24,8 +24,8 @@ const KINDS = [
 const begun = new Map<string, ServerResponse>();
 const origin = useOrigin((request, response) => {
   const [, backend = '', framing, bytes, what] = (request.url ?? '').split('/');
-  // The retest of the home page fails, or it would show that only one URL is broken.
-  if (framing === '') return void response.writeHead(500).end();
+  // A retest of the home page or of a folder fails, or it would show that only one URL is broken.
+  if (request.url?.endsWith('/')) return void response.writeHead(500).end();
   const length = framing === 'length' ? { 'content-length': bytes } : {};
   request.resume().on('end', () => {
     response
