@@ -20,7 +20,7 @@ export function queueLengthOf(socket: Pick<SharedSocket, 'host' | 'inode'>): num
       if (state !== LISTEN && state !== 'st') break;
     }
   } catch {
-    // Without /proc, only a census shows the queue.
+    // Without /proc, the queue counts as empty.
   }
   return 0;
 }

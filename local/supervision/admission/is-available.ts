@@ -2,5 +2,10 @@
 import { canSharePorts } from '../../workerd/shared-port.ts';
 import { canCallOnSockets } from '../../workerd/socket-calls.ts';
 
-export const isAdmissionAvailable = async (): Promise<boolean> =>
-  canCallOnSockets() && (await canSharePorts());
+let isAvailable: Promise<boolean> | undefined;
+
+/** The check spawns a process, so its result is kept. */
+export function isAdmissionAvailable(): Promise<boolean> {
+  isAvailable ??= canCallOnSockets() ? canSharePorts() : Promise.resolve(false);
+  return isAvailable;
+}

@@ -7,14 +7,14 @@ import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Diversion, prepareDiversion } from '../../../local/supervision/admission/diversion.ts';
+import { isAdmissionAvailable } from '../../../local/supervision/admission/is-available.ts';
 import { RefusalReports } from '../../../local/supervision/admission/refusal-reports.ts';
 import { Refusals } from '../../../local/supervision/admission/refusals.ts';
 import { queueLengthOf } from '../../../local/workerd/accept-queues.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
 import { countConnections } from '../../../local/workerd/count-connections.ts';
 import type { SocketHandle } from '../../../local/workerd/guard.ts';
-import { canSharePorts, openExclusiveSockets, SharedSocket } from '../../../local/workerd/shared-port.ts';
-import { canCallOnSockets } from '../../../local/workerd/socket-calls.ts';
+import { openExclusiveSockets, SharedSocket } from '../../../local/workerd/shared-port.ts';
 import { openConnection } from '../../support/local/service.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -37,7 +37,7 @@ async function open(port: number, count: number, host = HOST): Promise<void> {
   await Promise.all(sockets.map((socket) => once(socket, 'connect')));
 }
 
-describe('on Linux', onlyIf(canCallOnSockets() && (await canSharePorts()), 'needs Linux and perl'), () => {
+describe('on Linux', onlyIf(await isAdmissionAvailable(), 'needs Linux and perl'), () => {
   it.each([true, false])(
     'diverts all new connections, and then none (SO_REUSEPORT: %s)',
     async (reusePort) => {
