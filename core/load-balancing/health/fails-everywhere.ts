@@ -13,7 +13,10 @@ import type { OutlierEvidence, OutlierParameters } from './evidence.ts';
 import type { Surroundings } from './site-parts.ts';
 
 export interface NeededRetest {
-  /** Where the page must lie. Without this, any page will do. */
+  /**
+   * Where the page must lie. Many clients have failed in the site's main folder then, so only a retest that passes
+   * spares the backend. Without this, any page will do.
+   */
   readonly within?: Surroundings;
 }
 
@@ -41,12 +44,8 @@ export function neededRetest(evidence: OutlierEvidence, parameters: OutlierParam
   if (failsUsualRequests(evidence, errors)) return null;
 
   const usual = usualTrafficOf(evidence, errors, nowMs - parameters.intervalMs);
-  const unlessManyFail = failsManyClients(evidence, errors) ? null : OF_ANY_PAGE;
-  if (usual.lies === 'in-failures') return unlessManyFail;
-  if (usual.lies !== 'around-failures' || hasSessions) return OF_ANY_PAGE;
+  if (usual.lies === 'elsewhere' || !failsManyClients(evidence, errors)) return OF_ANY_PAGE;
   // Only earlier successes speak for the rest of the folder, which clients may not reach while their first request
   // fails. A page outside it, such as a static "/" beside /api, does not show that they still hold.
-  if (canRetest) return { within: usual.surroundings };
-  // Only a peer can still tell, during a brief ejection. That is not worth the sessions of other clients.
-  return evidence.served.pin.length > 0 ? OF_ANY_PAGE : unlessManyFail;
+  return usual.lies === 'around-failures' && canRetest ? { within: usual.surroundings } : null;
 }

@@ -60,8 +60,6 @@ function sitesOf({ prefix, subfolders, perSecond, hasIds, hasLogin }: Layout, du
 }
 
 const failedIn = ({ answers }: History): number => answers.filter((one) => one?.status !== 200).length;
-const movedIn = ({ answers }: History): number =>
-  answers.slice(-VISITS.after).filter((one) => one?.server !== PRIMARY).length;
 
 describe.each<Layout>([
   { prefix: '/api', subfolders: 1, perSecond: 3 },
@@ -95,11 +93,12 @@ describe('behind a login', () => {
     expect(await untilHandover(brokenSubfolders)).toEqual(evidence);
   });
 
-  it('a primary that fails all of the prefix loses one request for each ejection of 2 s', async () => {
-    expect(failedIn(await build.play(brokenPrimary))).toBeLessThanOrEqual(8 + 15 / 2);
-  });
-
-  it('subfolders that fail everywhere move the traffic for at most 2 s', async () => {
-    expect(movedIn(await build.play(sitesOf(layout, BURST).brokenSubfolders))).toBeLessThanOrEqual(20);
-  });
+  it.each([3, 10, 40])(
+    'a primary that fails all of the prefix hands over, at %i requests/s',
+    async (perSecond) => {
+      expect(failedIn(await build.play(sitesOf({ ...layout, perSecond }).brokenPrimary))).toBeLessThanOrEqual(
+        10,
+      );
+    },
+  );
 });

@@ -155,12 +155,8 @@ async function ejectIfDown(
   const result = await testBackend(ctx, pool, backend, detection);
   if (result !== 'failed' && result !== 'no-page') return;
   const nowMs = ctx.edge.now();
-  for (const next of pool.state.outliers.recordTestFailed(
-    id,
-    nowMs,
-    passesProbes(ctx, pool),
-    result === 'no-page',
-  ))
+  const isUndecided = result === 'no-page' && detection.within === undefined;
+  for (const next of pool.state.outliers.recordTestFailed(id, nowMs, passesProbes(ctx, pool), isUndecided))
     handleDetection(ctx, pool, next, nowMs);
 }
 

@@ -299,6 +299,7 @@ describe('errors in a subfolder of the folder that has most successes', () => {
   it.each([
     ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED],
     ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`],
+    ['only two clients have failed', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/')],
   ])('ask for a retest of any page if %s', (_, given) => {
     expect(judged(given)).toEqual({ rule: 'consecutive-gateway-errors', action: 'test' });
   });
@@ -306,7 +307,7 @@ describe('errors in a subfolder of the folder that has most successes', () => {
   it.each([
     ['five clients have failed', SERVED + FAILED, 'eject'],
     ['two have', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/'), 'spare'],
-    ['another client has a session', `a*+k/en/api/x ${SERVED}${FAILED}`, 'spare'],
+    ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`, 'eject'],
     ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED, 'spare'],
   ])('decide without a page for the retest: %s', (_, given, action) => {
     expect(judged(given, NO_PAGE)?.action).toBe(action);
