@@ -7,7 +7,8 @@ import type { Recorded } from './status-inputs.ts';
 /**
  * Whether a pool's run is only that of one URL that says little about the pool. A URL does speak for its pool if it has
  * more than 5 % of the pool's requests, as a GraphQL endpoint has, or if it takes writes, or is dynamic and has
- * worked, as a checkout has. `routes`: the ids of the pool's routes.
+ * worked, as a checkout has. So does a URL that is served stale, because the cache may then hide an outage.
+ * `routes`: the ids of the pool's routes.
  */
 export function isOfMinorUrl(
   run: FailureRun,
@@ -22,10 +23,11 @@ export function isOfMinorUrl(
   if (context === undefined || worst === undefined || 2 * worst.failed <= run.failed) return false;
   // A share would not do: after hours of a broken feed, an outage would take as long to show.
   if (others.reduce((sum, { failed }) => sum + failed, 0) >= FAILURES_MIN) return false;
+  if (worst.speaksForPool || worst.isStale) return false;
   const use = context.urls.find(({ route, name }) => route === worst.subject && name === nameOf(worst));
   const ofPool = context.routes.reduce(
     (sum, one) => sum + (routes.includes(one.route) ? one.requests : 0),
     0,
   );
-  return use !== undefined && !worst.speaksForPool && use.requests < ERROR_RATIO_MAX * ofPool;
+  return use !== undefined && use.requests < ERROR_RATIO_MAX * ofPool;
 }

@@ -46,7 +46,7 @@ it('sends nothing for a deploy that cuts event streams', async () => {
 
 it.each([
   ['broken feed', 4, false],
-  ['stale feed', 5, false],
+  ['stale page', 5, true],
   ['checkout', 6, true],
   ['endpoint', 3, true],
 ])('on a site that has only hits besides, the %s of site %i pages: %s', async (kind, seed, pages) => {

@@ -229,7 +229,7 @@ export function controlOf(seed: number): WatchedSite {
   return withStreams(withStrayFailures(control, [60]), 0.6, CONTROL_S - 10);
 }
 
-const LONE_URLS = ['broken feed', 'stale feed', 'checkout', 'endpoint'] as const;
+const LONE_URLS = ['broken feed', 'stale page', 'checkout', 'endpoint'] as const;
 /** One visit in so many is for the lone URL, which keeps it below the site's limit of 5 %. */
 const LONE_EVERY = 28;
 
@@ -260,7 +260,9 @@ export function withLoneUrl(seed: number): WatchedSite {
   };
   // The site's visitors stop with the fault, so the end of its alert is not due.
   const lasting = { ...when, untilMs: Number.MAX_SAFE_INTEGER };
-  if (kind === 'checkout')
+  const withLone = (lone: Partial<Visit>): Visit[] =>
+    site.visits.map((visit, i) => (i % LONE_EVERY === LONE_EVERY - 1 ? { ...visit, ...lone } : visit));
+  if (kind === 'checkout' || kind === 'stale page')
     return {
       ...site,
       subjects: [{ ...mainPool(site, lasting), mustPage: true }],
@@ -269,7 +271,10 @@ export function withLoneUrl(seed: number): WatchedSite {
         lasting,
         site.servers.map(({ id }) => id),
       ),
-      visits: diverted(site, { target: '/checkout' }, LONE_EVERY),
+      visits:
+        kind === 'checkout'
+          ? diverted(site, { target: '/checkout' }, LONE_EVERY)
+          : withLone({ target: '/latest', resource: { workMs: 20, ttlSeconds: 1 } }),
     };
   const fromStart = { ...lasting, fromMs: 0 };
   if (kind === 'endpoint')
@@ -279,17 +284,11 @@ export function withLoneUrl(seed: number): WatchedSite {
       faults: faultsOf(500, fromStart, ['graphql.test']),
       visits: diverted(site, { target: '/graphql' }, LONE_EVERY),
     };
-  const broken = kind === 'stale feed' ? lasting : fromStart;
-  const feed = {
-    target: '/feed',
-    resource: { workMs: 20, ttlSeconds: 1, exception: { ...broken, status: 500 } },
-  };
+  const resource = { workMs: 20, ttlSeconds: 1, exception: { ...fromStart, status: 500 } };
   return {
     ...site,
     mustNotPage: true,
-    subjects: [url('/feed', broken)],
-    visits: site.visits.map((visit, i) =>
-      i % LONE_EVERY === LONE_EVERY - 1 ? { ...visit, ...feed } : visit,
-    ),
+    subjects: [url('/feed', fromStart)],
+    visits: withLone({ target: '/feed', resource }),
   };
 }

@@ -51,6 +51,7 @@ it.each<[string, FailureRun[]]>([
   ['no URL has a run', []],
   ['it has only half of the failures', [feed({ failed: 10 })]],
   ['it speaks for its pool', [feed({ speaksForPool: true })]],
+  ['it is served stale', [feed({ isStale: true })]],
   ['others fail too', [feed(), other({ failed: 2 }), other({ url: '/third', failed: 3 })]],
   ['another URL has had no request since it failed', [feed(), other({ lastAt: POOL.since })]],
   ['another URL fails on and off', [feed(), other(RECOVERED)]],
