@@ -50,8 +50,8 @@ export type UsualTraffic =
 /** Successes expire together, so that neither a burst of failures nor a quiet spell leaves a few of them to decide. */
 export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: number): UsualTraffic {
   const own = evidence.attempts.filter(({ backend }) => backend === evidence.backend);
-  const servesLately =
-    own.slice(-NEAR).some(isSuccess) || own.some((one) => isSuccess(one) && one.at >= sinceMs);
+  const latest = own.slice(-NEAR);
+  const servesLately = latest.some(isSuccess) || own.some((one) => isSuccess(one) && one.at >= sinceMs);
   const served = servesLately ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
   const levels = failingPartsOf(failuresOf(evidence.backend, span));
   const depth = levels.findLastIndex(
@@ -59,7 +59,9 @@ export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: n
   );
   const [folders, failing] = [levels[depth], levels[depth + 1]];
   if (folders === undefined) return { lies: 'elsewhere' };
-  if (failing === undefined) return { lies: 'in-failures' };
+  // Beyond a burst, the failing subfolders have most of the traffic. A polled /api/version must not outweigh them.
+  const isBurst = latest.filter((one) => !isSuccess(one)).length <= NEAR / 2;
+  if (failing === undefined || !isBurst) return { lies: 'in-failures' };
   return { lies: 'around-failures', surroundings: { depth, folders, failing } };
 }
 

@@ -78,6 +78,24 @@ describe.each<Layout>([
   });
 });
 
+describe.each([3, 10, 40])('one page under the prefix needs no database, at %i requests/s', (perSecond) => {
+  const { brokenPrimary } = sitesOf({ prefix: '/api', subfolders: 1, perSecond });
+  const faults = (brokenPrimary.faults ?? []).map((one) => ({ ...one, prefix: '/api/start' }));
+
+  it.each([15, Number.POSITIVE_INFINITY])(
+    'the primary hands over, if one request in %d polls it',
+    async (every) => {
+      const visits = brokenPrimary.visits.map((one, i) =>
+        i % every === 1 ? { ...one, target: '/api/version' } : one,
+      );
+      const history = await build.play({ ...brokenPrimary, faults, visits });
+      expect(history.fetches.filter(({ purpose }) => purpose === 'retest')[0]).toMatchObject({ status: 200 });
+      // Half of the last 32 requests, and after a poll another run of errors.
+      expect(failedIn(history)).toBeLessThanOrEqual(16 + 8);
+    },
+  );
+});
+
 describe('behind a login', () => {
   const layout = { prefix: '/api', subfolders: 2, perSecond: 10, hasLogin: true };
   const { brokenPrimary, brokenSubfolders } = sitesOf(layout);

@@ -297,6 +297,14 @@ describe('errors in a subfolder of the folder that has most successes', () => {
   });
 
   it.each([
+    [16, 'test'],
+    [17, 'eject'],
+  ])('need that retest only up to half of the last 32 requests: %i errors', (errors, action) => {
+    const earlier = 'a*-/en/api/promo/x '.repeat(errors - 5);
+    expect(judged(`${SERVED}${earlier}a*+/en/api/version ${FAILED}`)?.action).toBe(action);
+  });
+
+  it.each([
     ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED],
     ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`],
     ['only two clients have failed', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/')],
