@@ -50,18 +50,22 @@ export type UsualTraffic =
 /** Successes expire together, so that neither a burst of failures nor a quiet spell leaves a few of them to decide. */
 export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: number): UsualTraffic {
   const own = evidence.attempts.filter(({ backend }) => backend === evidence.backend);
-  const latest = own.slice(-NEAR);
-  const servesLately = latest.some(isSuccess) || own.some((one) => isSuccess(one) && one.at >= sinceMs);
-  const served = servesLately ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
+  const servedLately = own.filter(
+    (one, i) => isSuccess(one) && (i >= own.length - NEAR || one.at >= sinceMs),
+  );
+  const served =
+    servedLately.length > 0 ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
   const levels = failingPartsOf(failuresOf(evidence.backend, span));
   const depth = levels.findLastIndex(
     (parts) => served.filter((keys) => liesIn(parts, keys)).length >= USUAL_RATIO * served.length,
   );
   const [folders, failing] = [levels[depth], levels[depth + 1]];
   if (folders === undefined) return { lies: 'elsewhere' };
-  // Beyond a burst, the failing subfolders have most of the traffic. A polled /api/version must not outweigh them.
-  const isBurst = latest.filter((one) => !isSuccess(one)).length <= NEAR / 2;
-  if (failing === undefined || !isBurst) return { lies: 'in-failures' };
+  // A polled /api/version would otherwise keep the earlier successes from expiring, and pass every retest.
+  const servesLittle =
+    own.slice(-NEAR).filter((one) => !isSuccess(one)).length > NEAR / 2 &&
+    new Set(servedLately.map(({ keys }) => keys?.endpoint)).size < MANY_SECTIONS;
+  if (failing === undefined || servesLittle) return { lies: 'in-failures' };
   return { lies: 'around-failures', surroundings: { depth, folders, failing } };
 }
 

@@ -297,11 +297,13 @@ describe('errors in a subfolder of the folder that has most successes', () => {
   });
 
   it.each([
-    [16, 'test'],
-    [17, 'eject'],
-  ])('need that retest only up to half of the last 32 requests: %i errors', (errors, action) => {
+    [16, 'ghi', 'test'],
+    [17, 'ghi', 'eject'],
+    [17, 'ghij', 'test'],
+  ])('of the last 32 requests, %i fail and the endpoints %s work: %s', (errors, names, action) => {
+    const served = [...names].map((name) => `a*+/en/api/${name} `).join('');
     const earlier = 'a*-/en/api/promo/x '.repeat(errors - 5);
-    expect(judged(`${SERVED}${earlier}a*+/en/api/version ${FAILED}`)?.action).toBe(action);
+    expect(judged(served + earlier + served + FAILED)?.action).toBe(action);
   });
 
   it.each([
