@@ -8,6 +8,7 @@ import { liesIn, type Parts, partsOf, type Surroundings } from './site-parts.ts'
 export type Span = readonly LoggedAttempt[];
 
 const MANY_SECTIONS = 4;
+const MANY_ENDPOINTS = 4;
 export const MANY_CLIENTS = 5;
 /** The rest allows for requests that are rare, such as signing in. */
 const USUAL_RATIO = 2 / 3;
@@ -64,7 +65,7 @@ export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: n
   // A polled /api/version would otherwise keep the earlier successes from expiring, and pass every retest.
   const servesLittle =
     own.slice(-NEAR).filter((one) => !isSuccess(one)).length > NEAR / 2 &&
-    new Set(servedLately.map(({ keys }) => keys?.endpoint)).size < MANY_SECTIONS;
+    new Set(servedLately.map(({ keys }) => keys?.endpoint)).size < MANY_ENDPOINTS;
   if (failing === undefined || servesLittle) return { lies: 'in-failures' };
   return { lies: 'around-failures', surroundings: { depth, folders, failing } };
 }

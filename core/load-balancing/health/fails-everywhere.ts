@@ -14,8 +14,8 @@ import type { Surroundings } from './site-parts.ts';
 
 export interface NeededRetest {
   /**
-   * Where the page must lie. Many clients have failed in the site's main folder then, so only a retest that passes
-   * spares the backend. Without this, any page will do.
+   * Where the page must lie. With this, a redirect or a 4xx fails the retest too, because many clients have already
+   * failed in the site's main folder. Without this, any page will do.
    */
   readonly within?: Surroundings;
 }
