@@ -113,6 +113,17 @@ it.concurrent('leaves a server ready when the only one with the configuration is
   await front.expectNoFailedPage();
 });
 
+it.concurrent('serves through the backup lines when HAProxy reaches no ready server', async (context) => {
+  const { cluster, first, second } = await startPair('fail-open', context);
+  const front = await behindHaproxy([second], context, { failsOpen: true });
+  const withoutBackups = await behindHaproxy([second], context);
+  cluster.cutFromPeers(first);
+  await waitUntil(() => !front.isUp(second) && !withoutBackups.isUp(second));
+  context.expect(await statusesOf(withoutBackups, '/page/new')).toEqual([503]);
+  context.expect(await statusesOf(front, '/page/new')).toEqual([200]);
+  await front.expectNoFailedPage();
+});
+
 it.concurrent('names a dead server until it returns, also under another address', async (context) => {
   const { expect, onTestFinished } = context;
   const { first, second, servers, alertsOf } = await startPair('takeover', context);

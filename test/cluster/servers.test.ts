@@ -102,7 +102,7 @@ it('refuses `roundel restart`', async () => {
 });
 
 it('applies a strict purge everywhere before its response, and any other within the bound', async (context) => {
-  const front = await startBalancer(cluster.servers, programPath('haproxy'));
+  const front = await startBalancer(cluster.servers, { program: programPath('haproxy') });
   context.onTestFinished(front.stop);
   // HAProxy takes the servers in turn.
   const editions = (path: string) =>
@@ -196,7 +196,7 @@ it('fails no page at a stop, finishes a request in flight, and keeps a watch on 
   await waitUntil(() => mirror.etags.has('before'));
   const { running } = victim;
   const arrival = once(held.server, 'request');
-  const front = await behindHaproxy(cluster.servers, context, 5);
+  const front = await behindHaproxy(cluster.servers, context, { pauseMs: 5 });
   const visiting = requestEdge(running.url, 'site.test', { path: '/held' });
   const [, response] = await arrival;
   const stopping = victim.stop();
@@ -218,7 +218,7 @@ it('fails no page at a stop, finishes a request in flight, and keeps a watch on 
 });
 
 it('undoes no reload when a server returns with an old file, or gets SIGUSR2', async (context) => {
-  const front = await behindHaproxy(cluster.servers, context, 5);
+  const front = await behindHaproxy(cluster.servers, context, { pauseMs: 5 });
   const routes = [
     { id: 'closed', match: { paths: ['/secret'] }, respond: { status: 403 } },
     ...(config.routes ?? []),

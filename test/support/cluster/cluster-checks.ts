@@ -33,9 +33,9 @@ export const errorsAt = async ({ running }: Server): Promise<string> =>
 export async function behindHaproxy(
   servers: readonly Server[],
   { expect, onTestFinished }: TestContext,
-  pauseMs = 200,
+  { pauseMs = 200, failsOpen = false } = {},
 ) {
-  const balancer = await startBalancer(servers, programPath('haproxy'));
+  const balancer = await startBalancer(servers, { program: programPath('haproxy'), failsOpen });
   const visitors = startVisitors(balancer, { pauseMs });
   onTestFinished(async () => {
     const ending = visitors.stop();

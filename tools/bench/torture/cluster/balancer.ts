@@ -22,17 +22,32 @@ export interface Balancer {
   stop(): Promise<void>;
 }
 
-function backendSection(servers: readonly Server[]): string {
+export interface BalancerOptions {
+  readonly program?: string | null;
+  /** Keeps the guide's `backup` lines. By default they are left out, because they would hide a time without a ready server. */
+  readonly failsOpen?: boolean;
+}
+
+function backendSection(servers: readonly Server[], failsOpen: boolean): string {
   const guide = readFileSync(join(repository, 'docs/cluster.md'), 'utf8');
   const section = /```haproxy\n([^`]+)```/.exec(guide)?.[1] ?? '';
-  const lines = servers.map(({ port }) => `    server ${port} 127.0.0.1:${port}\n`);
+  // The lines of the guide's first server are the template for all servers.
+  const lines = [...section.matchAll(/^ +server one.*\n/gm)]
+    .map(([line]) => line)
+    .filter((line) => failsOpen || !line.includes('backup'))
+    .flatMap((line) =>
+      servers.map(({ port }) => line.replace('one', `${port}`).replace('10.0.0.1:8787', `127.0.0.1:${port}`)),
+    );
   return section.replaceAll(/^ +server .*\n/gm, '') + lines.join('');
 }
 
 /** The servers must have been started. */
 export async function startBalancer(
   servers: readonly Server[],
-  program = process.env.ROUNDEL_TEST_HAPROXY || onPath('haproxy'),
+  {
+    program = process.env.ROUNDEL_TEST_HAPROXY || onPath('haproxy'),
+    failsOpen = false,
+  }: BalancerOptions = {},
 ): Promise<Balancer> {
   if (!program)
     throw new InputError('haproxy is not on PATH: install it, or set ROUNDEL_TEST_HAPROXY to its path');
@@ -42,7 +57,7 @@ export async function startBalancer(
     ...['defaults', 'mode http', 'timeout connect 5s', 'timeout client 5m', 'timeout server 5m'],
     ...['frontend site', `bind ${address}`, 'monitor-uri /haproxy', 'default_backend roundel'],
   ];
-  writeFileSync(join(folder, 'haproxy.cfg'), `${lines.join('\n')}\n${backendSection(servers)}`);
+  writeFileSync(join(folder, 'haproxy.cfg'), `${lines.join('\n')}\n${backendSection(servers, failsOpen)}`);
   const child = run(program, ['-db', '-f', 'haproxy.cfg'], {
     cwd: folder,
     stdio: ['ignore', 'ignore', 'pipe'],
