@@ -78,8 +78,10 @@ describe.each<Layout>([
   });
 });
 
-describe.each([3, 10])('one page under the prefix needs no database, at %i requests/s', (perSecond) => {
-  const { brokenPrimary } = sitesOf({ prefix: '/api', subfolders: 1, perSecond });
+describe.each([3, 10, 40])('one page under the prefix needs no database, at %i requests/s', (perSecond) => {
+  // The earlier successes last for 32 requests and 10 s. After a poll, it takes another run of errors.
+  const failedMax = Math.max(32, 10 * perSecond) + 8;
+  const { brokenPrimary } = sitesOf({ prefix: '/api', subfolders: 1, perSecond }, failedMax + OUTAGE);
   const faults = (brokenPrimary.faults ?? []).map((one) => ({ ...one, prefix: '/api/start' }));
 
   it.each([15, Number.POSITIVE_INFINITY])(
@@ -90,8 +92,7 @@ describe.each([3, 10])('one page under the prefix needs no database, at %i reque
       );
       const history = await build.play({ ...brokenPrimary, faults, visits });
       expect(history.fetches.filter(({ purpose }) => purpose === 'retest')[0]).toMatchObject({ status: 200 });
-      // The earlier successes last for 32 requests and 10 s. After a poll, it takes another run of errors.
-      expect(failedIn(history)).toBeLessThanOrEqual(Math.max(32, 10 * perSecond) + 8);
+      expect(failedIn(history)).toBeLessThanOrEqual(failedMax);
     },
   );
 });

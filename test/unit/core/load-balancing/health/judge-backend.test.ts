@@ -306,6 +306,15 @@ describe('errors in a subfolder of the folder that has most successes', () => {
     expect(judged(served + earlier + served + FAILED)?.action).toBe(action);
   });
 
+  it('do not count together with errors from before the last 32 requests', () => {
+    const served = 'a*+/en/api/g a*+/en/api/h '.repeat(14);
+    expect(judged('a*-/en/api/promo/x '.repeat(20) + served + FAILED)?.action).toBe('test');
+  });
+
+  it('need that retest after a long run of successes, of which the log describes only a sample', () => {
+    expect(judged(SERVED.repeat(30) + 'a*-/en/api/promo/x '.repeat(12) + FAILED)?.action).toBe('test');
+  });
+
   it.each([
     ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED],
     ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`],
