@@ -8,7 +8,6 @@ import { liesIn, type Parts, partsOf, type Surroundings } from './site-parts.ts'
 export type Span = readonly LoggedAttempt[];
 
 const MANY_SECTIONS = 4;
-const MANY_ENDPOINTS = 4;
 export const MANY_CLIENTS = 5;
 /** The rest allows for requests that are rare, such as signing in. */
 const USUAL_RATIO = 2 / 3;
@@ -51,23 +50,28 @@ export type UsualTraffic =
 /** Successes expire together, so that neither a burst of failures nor a quiet spell leaves a few of them to decide. */
 export function usualTrafficOf(evidence: OutlierEvidence, span: Span, sinceMs: number): UsualTraffic {
   const own = evidence.attempts.filter(({ backend }) => backend === evidence.backend);
-  const servedLately = own.filter(
-    (one, i) => isSuccess(one) && (i >= own.length - NEAR || one.at >= sinceMs),
-  );
-  const served =
-    servedLately.length > 0 ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
+  const servesLately = own.some((one, i) => isSuccess(one) && (i >= own.length - NEAR || one.at >= sinceMs));
+  const served = servesLately ? own.flatMap((one) => (isSuccess(one) && one.keys) || []).slice(-NEAR) : [];
   const levels = failingPartsOf(failuresOf(evidence.backend, span));
   const depth = levels.findLastIndex(
     (parts) => served.filter((keys) => liesIn(parts, keys)).length >= USUAL_RATIO * served.length,
   );
   const [folders, failing] = [levels[depth], levels[depth + 1]];
   if (folders === undefined) return { lies: 'elsewhere' };
-  // A polled /api/version would otherwise keep the earlier successes from expiring, and pass every retest.
-  const servesLittle =
-    own.slice(-NEAR).filter((one) => !isSuccess(one)).length > NEAR / 2 &&
-    new Set(servedLately.map(({ keys }) => keys?.endpoint)).size < MANY_ENDPOINTS;
-  if (failing === undefined || servesLittle) return { lies: 'in-failures' };
+  // The folder around the failures spares a backend in a burst, but not for good. A polled /api/version or a
+  // scanner's 404s keep the earlier successes from expiring, and a static page passes every retest.
+  if (failing === undefined || keepsFailing(own, sinceMs)) return { lies: 'in-failures' };
   return { lies: 'around-failures', surroundings: { depth, folders, failing } };
+}
+
+/** True if most attempts have failed in the latest run of `NEAR`, and in each run whose middle lies after `sinceMs`. */
+function keepsFailing(own: Span, sinceMs: number): boolean {
+  const latest = Math.max(0, own.length - NEAR);
+  return own.slice(0, latest + 1).every((_, start) => {
+    const run = own.slice(start, start + NEAR);
+    const isOld = start < latest && (run[NEAR / 2] as LoggedAttempt).at < sinceMs;
+    return isOld || run.filter((one) => !isSuccess(one)).length > NEAR / 2;
+  });
 }
 
 /**

@@ -25,7 +25,7 @@ interface Layout {
 const VISITS = { before: 90, after: 60 };
 /** The requests in an incident that outlasts the primary's successes, and in one that is too short to eject the standby. */
 const [OUTAGE, BURST] = [150, 12];
-const PRIMARY = 'a.test';
+const [PRIMARY, STANDBY] = ['a.test', 'standby.test'];
 
 function sitesOf({ prefix, subfolders, perSecond, hasIds, hasLogin }: Layout, during = OUTAGE) {
   const atMsOf = (index: number) => 3_000 + Math.floor((1_000 * index) / perSecond);
@@ -95,7 +95,29 @@ describe.each([3, 10, 40])('one page under the prefix needs no database, at %i r
       expect(failedIn(history)).toBeLessThanOrEqual(failedMax);
     },
   );
+
+  it('the primary hands over, if one request in 10 goes to varied pages that work, as those of a scanner', async () => {
+    const visits = brokenPrimary.visits.map((one, i) =>
+      i % 10 === 1 ? { ...one, target: `/api/${wordOf(i % 23)}` } : one,
+    );
+    expect(failedIn(await build.play({ ...brokenPrimary, faults, visits }))).toBeLessThanOrEqual(failedMax);
+  });
 });
+
+it.each([
+  [60, [PRIMARY]],
+  [OUTAGE, [PRIMARY, STANDBY]],
+])(
+  'at 10 requests/s, %i errors in a subfolder leave a site with one other page on %j',
+  async (errors, servers) => {
+    const { brokenSubfolders } = sitesOf({ prefix: '/api', subfolders: 1, perSecond: 10 }, errors);
+    const visits = brokenSubfolders.visits.map((one) =>
+      one.target.endsWith('/list') ? { ...one, target: '/api/list' } : one,
+    );
+    const { answers } = await build.play({ ...brokenSubfolders, visits });
+    expect(new Set(answers.map((one) => one?.server))).toEqual(new Set(servers));
+  },
+);
 
 describe('behind a login', () => {
   const layout = { prefix: '/api', subfolders: 2, perSecond: 10, hasLogin: true };

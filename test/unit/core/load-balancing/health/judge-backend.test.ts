@@ -296,23 +296,34 @@ describe('errors in a subfolder of the folder that has most successes', () => {
     });
   });
 
-  it.each([
-    [16, 'ghi', 'test'],
-    [17, 'ghi', 'eject'],
-    [17, 'ghij', 'test'],
-  ])('of the last 32 requests, %i fail and the endpoints %s work: %s', (errors, names, action) => {
-    const served = [...names].map((name) => `a*+/en/api/${name} `).join('');
-    const earlier = 'a*-/en/api/promo/x '.repeat(errors - 5);
-    expect(judged(served + earlier + served + FAILED)?.action).toBe(action);
-  });
+  describe('that last', () => {
+    const WORKING = SERVED.repeat(6);
+    const errors = (count: number) => 'a*-/en/api/promo/x '.repeat(count - 5) + FAILED;
+    /** Each step takes a millisecond. */
+    const withIntervalFrom = (step: number) => ({ nowMs: step + outlierSchema.parse({}).intervalMs });
 
-  it('do not count together with errors from before the last 32 requests', () => {
-    const served = 'a*+/en/api/g a*+/en/api/h '.repeat(14);
-    expect(judged('a*-/en/api/promo/x '.repeat(20) + served + FAILED)?.action).toBe('test');
-  });
+    it.each([
+      [16, 'test'],
+      [17, 'eject'],
+    ])('on a quiet site, %i of the last 32 requests: %s', (count, action) => {
+      expect(judged(WORKING + errors(count), withIntervalFrom(1_000))?.action).toBe(action);
+    });
 
-  it('need that retest after a long run of successes, of which the log describes only a sample', () => {
-    expect(judged(SERVED.repeat(30) + 'a*-/en/api/promo/x '.repeat(12) + FAILED)?.action).toBe('test');
+    it.each([
+      ['with', 30, 'test'],
+      ['before', 31, 'eject'],
+    ])('on a busy site, 60 that begin %s the last interval', (_, step, action) => {
+      const given = `${WORKING}${errors(30)}a*+/en/api/version ${errors(30)}`;
+      expect(judged(given, withIntervalFrom(step))?.action).toBe(action);
+    });
+
+    it.each([
+      [15, 'eject'],
+      [16, 'test'],
+    ])('for the whole interval, apart from %i successes in a row: %s', (count, action) => {
+      const given = WORKING + errors(40) + 'a*+/en/api/version '.repeat(count) + errors(40);
+      expect(judged(given, withIntervalFrom(40))?.action).toBe(action);
+    });
   });
 
   it.each([
