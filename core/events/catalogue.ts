@@ -105,6 +105,8 @@ export interface IncidentDefinition {
   readonly subject?: string;
   readonly severity?: 'warning';
   readonly todo: (subject: string, detail: typeof DETAIL_DEFAULTS) => string;
+  /** The terminal shows `todo` with the event. */
+  readonly isTodoPrinted?: true;
   /** The event counts keys. All its shards make one problem. */
   readonly isOfKeys?: true;
   /** The event counts requests. All its shards make one problem and one alert, since they usually suffer together. */
@@ -325,15 +327,17 @@ export const CATALOGUE = {
   },
   'local-proxy-unlisted': {
     severity: 'warning',
-    when: 'a tunnel or proxy on the same machine sent `CF-Connecting-IP`, but `request.trustedProxies` does not list it; the subject is the route',
-    message: ({ subject, peer }: With<'peer'>) =>
-      `route ${plain(subject)} ignores CF-Connecting-IP from ${plain(peer)}, so all visitors of that proxy have this address`,
+    when: 'a proxy or tunnel at a loopback or private address sent forwarding headers, but `request.trustedProxies` does not list it; the subject is the route',
+    message: ({ subject, headers, peer }: With<'headers' | 'peer'>) =>
+      `route ${plain(subject)} ignores ${plain(headers)} from ${plain(peer)}, so all visitors of that proxy have its address and the scheme http`,
     isOptIn: true,
     repeats: 'by-subject',
     incident: {
       subject: 'config',
-      todo: () =>
-        'If that is your tunnel or proxy, such as cloudflared, list its address in `routeDefaults.request.trustedProxies`',
+      isTodoPrinted: true,
+      todo: (_, { peer }) =>
+        `If that is your proxy or tunnel, and it sets these headers itself, add "${plain(peer)}" to \`routeDefaults.request.trustedProxies\`. ` +
+        `With \`--origin\`, add \`--trusted-proxy ${plain(peer)}\` instead`,
     },
   },
   'forwarding-header-dropped': {

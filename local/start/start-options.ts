@@ -135,13 +135,14 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
     hostHeader,
     passHost,
     ttl,
+    trustedProxy,
     cluster: bucket,
     clusterAddress,
     clusterAdvertise,
     ...rest
   } = command.opts();
   const cluster = clusterOptionsOf({ ...rest, cluster: bucket, clusterAddress, clusterAdvertise });
-  const origins = originsOf({ origin, hostHeader, passHost, ttl });
+  const origins = originsOf({ origin, hostHeader, passHost, ttl, trustedProxy });
   const { config, host, port } = rest;
   if (origins !== null && config !== undefined)
     throw new StartError(

@@ -62,6 +62,22 @@ export function mayHaveForwardedUrl(fields: Fields): boolean {
   return fields.some(([name]) => FORWARDED_URL_FIELDS.has(name));
 }
 
+/** The headers from which `visitorOf` takes the client or its URL, by their names in lower case. */
+const PROXY_FIELDS = new Map(
+  [
+    'X-Forwarded-For',
+    'X-Forwarded-Proto',
+    'X-Forwarded-Host',
+    'Forwarded',
+    'X-Real-IP',
+    'CF-Connecting-IP',
+  ].map((name) => [name.toLowerCase(), name]),
+);
+
+/** The names of the headers that count only from a trusted proxy. O(fields). */
+export const proxyFieldsIn = (fields: Fields): string[] =>
+  fields.flatMap(([name]) => PROXY_FIELDS.get(name) ?? []);
+
 /** Every host that `visitorOf` may take from the headers, whichever proxies are trusted. O(length). */
 export function forwardedHostsOf(fields: Fields): string[] {
   const named = [

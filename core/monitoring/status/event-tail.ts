@@ -3,6 +3,7 @@
 
 import {
   definitionOf,
+  detailOf,
   isEventType,
   isProblemEvent,
   messageOf,
@@ -66,7 +67,10 @@ export class EventTail {
     if (type === 'backend-healthy') this.#down.delete(subject);
     if (this.#recordRepeat(event) || (definitionOf(type).isSymptom && this.#down.has(subject))) return null;
     const text = isEventType(type) ? messageOf(event) : null;
-    return text === null ? null : { at, text, isProblem: isProblemEvent(type) };
+    if (text === null) return null;
+    const { incident } = definitionOf(type);
+    const todo = incident?.isTodoPrinted ? `. ${incident.todo(subject, detailOf(event))}` : '';
+    return { at, text: text + todo, isProblem: isProblemEvent(type) };
   }
 
   #recordRepeat({ at, type, subject }: StoredEvent): boolean {

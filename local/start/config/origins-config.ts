@@ -2,6 +2,7 @@
 // cached pool. It assumes as little as possible about the origins.
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { addressRangeProblem } from '../../../core/config/values/field-rules.ts';
 import { parseHostAndPort, parseOriginUrl } from '../../../core/config/values/origin-url.ts';
 import { hostnameOf, isAddress } from '../../../core/http/origins/transport.ts';
 import { StartError } from '../../support/start-error.ts';
@@ -12,6 +13,7 @@ export interface Origins {
   /** Undefined: each origin's URL decides. */
   readonly passHost?: boolean | undefined;
   readonly ttlSeconds?: number | undefined;
+  readonly trustedProxies?: readonly string[] | undefined;
 }
 
 export interface OriginFlags {
@@ -19,6 +21,7 @@ export interface OriginFlags {
   readonly hostHeader?: string;
   readonly passHost?: boolean;
   readonly ttl?: number;
+  readonly trustedProxy?: readonly string[];
 }
 
 /** For a new state directory. Replicas on one disk fail together, and each costs CPU time for every stored response. */
@@ -34,18 +37,31 @@ export const withOriginFlags = (command: Command): Command =>
     .option('--ttl <seconds>', 'with --origin: TTL of responses that have none', ttlOf)
     .option('--pass-host', "with --origin: send the visitor's Host (default for localhost and IP addresses)")
     .option('--no-pass-host', 'with --origin: send each origin its own Host (default for other names)')
-    .option('--host-header <name>', 'with --origin: send this Host instead', hostOf);
+    .option('--host-header <name>', 'with --origin: send this Host instead', hostOf)
+    .option(
+      '--trusted-proxy <address>',
+      'with --origin: IP address or CIDR range of a proxy in front, whose X-Forwarded-* headers count; repeat it for each',
+      addProxy,
+    );
 
 /** Null without `--origin`. Throws a StartError. */
-export function originsOf({ origin, hostHeader, passHost, ttl }: OriginFlags): Origins | null {
+export function originsOf({ origin, hostHeader, passHost, ttl, trustedProxy }: OriginFlags): Origins | null {
   if (passHost && hostHeader) throw new StartError('Cannot use both --pass-host and --host-header');
-  if (origin) return { urls: origin, hostHeader, passHost, ttlSeconds: ttl };
+  if (origin) return { urls: origin, hostHeader, passHost, ttlSeconds: ttl, trustedProxies: trustedProxy };
+  if (trustedProxy) {
+    throw new StartError(
+      '--trusted-proxy needs --origin. In a configuration file, write ' +
+        `"routeDefaults": ${JSON.stringify(trusting(trustedProxy))}`,
+    );
+  }
   if ((hostHeader ?? passHost ?? ttl) === undefined) return null;
   throw new StartError('--ttl, --pass-host, --no-pass-host and --host-header need --origin');
 }
 
+const trusting = (proxies: readonly string[]) => ({ request: { trustedProxies: [...proxies] } });
+
 export function originsConfig(
-  { urls, hostHeader, passHost, ttlSeconds }: Origins,
+  { urls, hostHeader, passHost, ttlSeconds, trustedProxies }: Origins,
   routeId: string,
 ): ConfigDocument {
   // An application compares Host with Origin, and builds links from it. A name, even one under .localhost, may select
@@ -84,6 +100,8 @@ export function originsConfig(
         },
       },
     },
+    // Routes that are added later are behind the same proxy.
+    ...(trustedProxies && { routeDefaults: trusting(trustedProxies) }),
     routes: [
       {
         id: routeId,
@@ -120,6 +138,14 @@ function withScheme(text: string): string {
   const { host, port } = parsed;
   const isPublic = host.includes('.') && !isAddress(host) && !/\.(localhost|local|internal|test)$/.test(host);
   return `${port === 443 || (port === null && isPublic) ? 'https' : 'http'}://${text}`;
+}
+
+/** Sorted, so that their order does not make another configuration. */
+function addProxy(text: string, earlier: readonly string[] = []): string[] {
+  if (addressRangeProblem(text) === null) return [...new Set([...earlier, text])].sort();
+  throw new InvalidArgumentError(
+    'It must be one IP address or CIDR range, such as 127.0.0.1 or 10.0.0.0/8. Repeat --trusted-proxy for each.',
+  );
 }
 
 function ttlOf(text: string): number {

@@ -21,8 +21,8 @@ const DIGEST_FILE = 'config-given';
 /** Its lines are the digests of the sites that have been started, from the second line on. */
 const ROUTES_FILE = 'origin-routes';
 
-export const flagsOfOrigins = ({ urls, hostHeader, passHost, ttlSeconds }: Origins): string =>
-  JSON.stringify({ urls, hostHeader, passHost, ttlSeconds });
+export const flagsOfOrigins = ({ urls, hostHeader, passHost, ttlSeconds, trustedProxies }: Origins): string =>
+  JSON.stringify({ urls, hostHeader, passHost, ttlSeconds, trustedProxies });
 
 /** The configuration of the last start, if that had these flags. */
 export function recordedConfig(origins: Origins, stateFolder: string): string | undefined {

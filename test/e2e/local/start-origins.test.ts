@@ -145,6 +145,30 @@ describe('--origin', () => {
     expect(second.stdout()).toContain('--pass-host');
   });
 
+  it('names a proxy whose headers it ignores, and believes it after the advised flag', async () => {
+    const { url } = await origin(({ headers }, response) =>
+      response.end(`${headers['x-forwarded-proto']} ${headers['x-real-ip']}`),
+    );
+    const proxied = { 'x-forwarded-for': '192.0.2.7', 'x-forwarded-proto': 'https' };
+    const first = await start('--origin', url);
+    // Only one request in 30 s is reported, so this one would take the place of the next.
+    expect(await first.text('/')).toBe('http 127.0.0.1');
+    expect(await first.text('/', proxied)).toBe('http 127.0.0.1');
+    const advice = /--trusted-proxy [\d.]+/;
+    await waitUntil(() => advice.test(first.stdout() + first.stderr()));
+    const { problems } = await first.api.status();
+    expect(problems).toMatchObject([
+      { severity: 'warning', what: expect.stringMatching(/X-Forwarded-For and X-Forwarded-Proto/) },
+    ]);
+    await first.stop();
+    const second = await start(
+      '--origin',
+      url,
+      ...(advice.exec(problems[0]?.todo ?? '')?.[0].split(' ') ?? []),
+    );
+    expect(await second.text('/', proxied)).toBe('https 192.0.2.7');
+  });
+
   it('gives the cache of a new state one replica, which later starts keep', { tags: 'slow' }, async () => {
     const { url } = await hostEcho();
     const first = await start('--origin', url);

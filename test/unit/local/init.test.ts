@@ -205,6 +205,14 @@ describe('--origin and --home', () => {
     expect(Object.keys(parseEnv(read(folder, '.dev.vars.example')))).toEqual(['ROUNDEL_ADMIN_TOKEN']);
   });
 
+  it('write the proxy of --trusted-proxy for every route', () => {
+    const origins = { ...context.origins, trustedProxies: ['10.0.0.0/8'] };
+    const { folder } = createProject(folderWithDependency(), { ...context, origins });
+    expect(parseConfig(JSON.parse(read(folder, 'roundel.json')))).toMatchObject({
+      config: { routes: [{ request: { trustedProxies: ['10.0.0.0/8'] } }] },
+    });
+  });
+
   it('come with a README whose link leads to a section of the manual', () => {
     const { folder } = createProject(folderWithDependency(), context);
     const [, page = '', section] =

@@ -54,6 +54,11 @@ it.each([
   '--origin 3000 --ttl 1m',
   '--origin 3000 --host-header http://a.example',
   '--origin 3000 --pass-host --host-header a.example',
+  '--origin 3000 --trusted-proxy localhost',
+  '--origin 3000 --trusted-proxy 127.0.0.1:443',
+  '--origin 3000 --trusted-proxy 10.0.0.1,10.0.0.2',
+  '--trusted-proxy 127.0.0.1',
+  '--trusted-proxy 127.0.0.1 --config my.json',
   '--ttl 0',
   '--pass-host',
   '--no-pass-host',
@@ -65,6 +70,7 @@ it.each([
   '--origin 3000',
   `--origin a.example/x --origin a.example/y --origin [::1]:1 --origin ${'a'.repeat(63)}.example --ttl 60`,
   '--origin 3000 --origin shop.workers.dev',
+  '--origin 3000 --trusted-proxy ::1 --trusted-proxy 10.0.0.0/8 --trusted-proxy ::1',
   '--origin 10.0.0.1 --origin 10.0.0.2 --host-header www.example.com',
 ])('%s is valid, without warnings', (line) => {
   const parsed = parseConfig(configOf(line));
@@ -204,7 +210,7 @@ it('the same flags give the recorded configuration, whichever release has made i
   const given = givenBy('--origin 3001', 'new');
   await writeOriginsRecord({ ...given, text: '{"routes":[]}' }, state);
   expect(configOf('--origin 3001')).toEqual({ routes: [] });
-  for (const flag of ['--ttl 1', '--origin 3002', '--no-pass-host', '--host-header a'])
+  for (const flag of ['--ttl 1', '--trusted-proxy ::1', '--origin 3002', '--no-pass-host', '--host-header a'])
     expect(configOf(`--origin 3001 ${flag}`).routes).toHaveLength(1);
   await writeOriginsRecord(null, state);
   expect(configOf('--origin 3001').routes).toHaveLength(1);

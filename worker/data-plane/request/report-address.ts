@@ -1,9 +1,10 @@
 // Records an event for the operator when what a proxy says of a request is ignored, which hints at a misconfiguration:
-// CF-Connecting-IP from a sender that is not a trusted proxy, or a forwarding header that is not in `trustedHeaders`.
+// its sender is not in `trustedProxies`, or its header is not in `trustedHeaders`.
 import type { Route } from '../../../core/config/schema/schema.ts';
 import { applyChanges } from '../../../core/http/forwarding/forward-fields.ts';
 import { droppedClaims } from '../../../core/http/forwarding/forwarded.ts';
-import { canonicalIp, isInNetworks } from '../../../core/http/ip.ts';
+import { proxyFieldsIn } from '../../../core/http/forwarding/visitor.ts';
+import { canonicalIp, isInNetworks, PRIVATE_NETWORKS, THIS_MACHINE } from '../../../core/http/ip.ts';
 import { listed } from '../../../core/support/text/plain-text.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { RequestContext } from './request-context.ts';
@@ -11,7 +12,7 @@ import type { RequestContext } from './request-context.ts';
 /** Any client can cause the event, so it must not crowd out others. */
 const EVERY_MS = 60_000;
 
-const LOOPBACK = ['127.0.0.0/8', '::1'];
+const NEARBY = [...THIS_MACHINE, ...PRIVATE_NETWORKS];
 
 const unlistedAt = new WeakMap<Route, number>();
 const reportedAt = new WeakMap<Edge['identity'], number>();
@@ -20,20 +21,28 @@ const reportedAt = new WeakMap<Edge['identity'], number>();
 export function reportIgnoredAddress(ctx: RequestContext): void {
   const { edge, executionCtx, route, startedAt: at } = ctx;
   const { clientIp: claimed, connectionIp: peer = '', isOnCloudflare } = ctx.requester.peer;
-  if (isOnCloudflare || claimed === peer) return;
+  if (isOnCloudflare) return;
   const { clientIp, proxy } = ctx.visitor;
-  if ([clientIp, proxy?.ip].includes(canonicalIp(claimed))) return;
-  const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };
-  // Only this case is shown in the status, since a stranger can cause the others on a site that is set up correctly.
-  if (proxy === null && isInNetworks(peer, LOOPBACK)) {
-    if (at - (unlistedAt.get(route) ?? 0) < EVERY_MS / 2) return;
-    unlistedAt.set(route, at);
-    edge.telemetry.event({ at, type: 'local-proxy-unlisted', subject: route.id, detail }, executionCtx);
+  // Only this case is shown in the status, since a stranger can cause the other on a site that is set up correctly.
+  if (proxy === null && isInNetworks(peer, NEARBY)) {
+    reportUnlistedProxy(ctx, peer);
     return;
   }
+  if (claimed === peer || [clientIp, proxy?.ip].includes(canonicalIp(claimed))) return;
   if (at - (reportedAt.get(edge.identity) ?? 0) < EVERY_MS) return;
   reportedAt.set(edge.identity, at);
+  const detail = { route: route.id, peer: canonicalIp(peer), claimed, clientIp: clientIp || 'unknown' };
   edge.telemetry.event({ at, type: 'client-address-ignored', subject: route.id, detail }, executionCtx);
+}
+
+function reportUnlistedProxy(ctx: RequestContext, peer: string): void {
+  const { edge, executionCtx, route, startedAt: at } = ctx;
+  if (at - (unlistedAt.get(route) ?? 0) < EVERY_MS / 2) return;
+  const ignored = proxyFieldsIn(ctx.received);
+  if (ignored.length === 0) return;
+  unlistedAt.set(route, at);
+  const detail = { headers: listed([...new Set(ignored)]), peer: canonicalIp(peer) };
+  edge.telemetry.event({ at, type: 'local-proxy-unlisted', subject: route.id, detail }, executionCtx);
 }
 
 const droppedAt = new WeakMap<Route, number>();
