@@ -9,7 +9,7 @@ import { DEPTH_MAX, getOwn, isJsonObject, isNestedTooDeep } from './values/json.
 
 export type ConfigEdit =
   | { readonly type: 'replace'; readonly document: unknown }
-  /** A JSON Merge Patch (RFC 7396). */
+  /** A JSON Merge Patch (RFC 7396). Its `routes` may also be an object, with a patch for each route id. */
   | { readonly type: 'merge'; readonly patch: unknown }
   | { readonly type: 'putPool'; readonly pool: string; readonly value: unknown }
   | { readonly type: 'mergePool'; readonly pool: string; readonly patch: unknown }
@@ -49,7 +49,7 @@ export function applyEdit(
     case 'replace':
       return edited(edit.document);
     case 'merge':
-      return depthError(edit.patch, []) ?? edited(mergePatch(document, edit.patch));
+      return depthError(edit.patch, []) ?? mergeDocument(document, edit.patch);
     case 'putPool':
       return edited(withPool(document, edit.pool, edit.value));
     case 'mergePool': {
@@ -91,6 +91,21 @@ export function applyEdit(
       edit satisfies never;
       throw new Error(`Cannot apply an edit: unknown type ${JSON.stringify(edit)}`);
   }
+}
+
+/** A merge patch replaces a list whole, so with a list of routes it drops every field that it does not repeat. */
+function mergeDocument(document: ConfigDocument, patch: unknown): EditedDocument {
+  const byId = getOwn(patch, 'routes');
+  const isById = isJsonObject(byId) && Object.values(byId).every((one) => one === null || isJsonObject(one));
+  if (!isById || !isJsonObject(patch)) return edited(mergePatch(document, patch));
+  const { routes = [] } = document;
+  const ids = new Set(routes.map(({ id }) => id));
+  const unknown = Object.keys(byId).find((id) => !ids.has(id));
+  if (unknown !== undefined) return { type: 'not-found', what: `route "${unknown}"` };
+  const patched = routes
+    .map((route) => (Object.hasOwn(byId, route.id) ? mergePatch(route, byId[route.id]) : route))
+    .filter((route) => route !== null);
+  return edited(mergePatch(document, { ...patch, routes: patched }));
 }
 
 const REMOVED = Symbol('removed');

@@ -25,6 +25,9 @@ export function componentSchemas(generated: Readonly<Record<string, object>>): R
   const pool = withoutDefaults(withField(Pool, 'backends', { items: ref('BackendDocument') }));
   const config = withoutDefaults(withField(Config, 'routes', { items: ref('RouteDocument') }));
   const withPools = (each: Schema) => withField(config, 'pools', { additionalProperties: each });
+  const route = withoutDefaults(fieldOf(Config, 'routes').items as Schema);
+  const patch = asMergePatch(withPools(ref('PoolPatch')));
+  const routesById: Schema = { type: 'object', additionalProperties: { anyOf: [ref('RoutePatch'), NULL] } };
   return {
     // Editors, such as the dashboard's, read the defaults from these three.
     Config,
@@ -32,8 +35,11 @@ export function componentSchemas(generated: Readonly<Record<string, object>>): R
     Backend,
     ...mapSchemas(generated, withoutDefaults),
     ConfigDocument: withPools(ref('PoolDocument')),
-    ConfigPatch: asMergePatch(withPools(ref('PoolPatch'))),
-    RouteDocument: withoutDefaults(fieldOf(Config, 'routes').items as Schema),
+    ConfigPatch: withField(patch, 'routes', {
+      anyOf: [...(fieldOf(patch, 'routes').anyOf ?? []), routesById],
+    }),
+    RouteDocument: route,
+    RoutePatch: asMergePatch(route),
     PoolDocument: pool,
     PoolPatch: asMergePatch(pool),
     BackendDocument: backend,

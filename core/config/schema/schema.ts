@@ -115,7 +115,8 @@ export const poolSchema = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      "Send the client's `Host` to backends without a `hostHeader`. Cloudflare " +
+      "Send the client's `Host` to backends without a `hostHeader`. A canary or fallback pool that runs the same " +
+        'application needs the same value as the stable pool. Cloudflare ' +
         '[restricts this](reference/operations.md#origins). Health checks send the `Host` in `health.headers`, ' +
         "or else the backend's `hostHeader`, or else the host of its `url`.",
     ),

@@ -15,6 +15,7 @@ import { warnAboutBalancing } from './balancing-warnings.ts';
 import { warnAboutBindings, warnAboutSliceStore } from './binding-warnings.ts';
 import { warnAboutDiscovery } from './discovery-warnings.ts';
 import { warnAboutFailureHandling } from './failure-warnings.ts';
+import { warnAboutHosts } from './host-warnings.ts';
 import { warnAboutJurisdiction } from './jurisdiction-warnings.ts';
 import { warnAboutBackends } from './pool-warnings.ts';
 import { warnAboutRefreshTimeouts } from './refresh-warnings.ts';
@@ -76,6 +77,7 @@ function findWarnings(config: Config, document: MergedDocument, warn: ReportIssu
   };
   warnAboutRoutes(config, warn);
   warnAboutBackends(config, warn);
+  warnAboutHosts(config, document, warn);
   for (const [name, pool] of Object.entries(config.pools)) {
     warnAboutFailureHandling(pool, getOwn(document.pools, name), ['pools', name], warn);
     warnAboutUnits(getOwn(document.pools, name), ['pools', name], warn);

@@ -11,6 +11,7 @@ import { parseConfig } from '../../config/validate/parse-config.ts';
 import { checkSecrets } from '../../config/validate/secret-rules.ts';
 import type { FieldError } from '../../config/values/field-error.ts';
 import { jsonEquals } from '../../config/values/json.ts';
+import { newHostDifferences } from '../../config/warnings/host-warnings.ts';
 import { hiddenRuleErrors } from '../../config/warnings/route-order-warnings.ts';
 import { warningsAbout } from '../../config/warnings/warnings.ts';
 import type { NewEvent } from '../../events/event.ts';
@@ -131,6 +132,7 @@ export function planConfigChange(
   const warnings = [
     ...secretWarnings,
     ...warningsAbout({ config: after, document }, env),
+    ...newHostDifferences(before, after, document),
     ...resize.warnings,
   ];
   if (dryRun) {

@@ -48,6 +48,12 @@ export async function followGuide(api: Client<paths>, url: string) {
   );
   const { backends, strategy } = await readPool();
 
+  const id = before.config.routes?.at(-1)?.id ?? '';
+  const withCanary = { pools: { canary: { backends: [{ id: 'canary', url }] } } };
+  const split = [{ pool: 'canary', weight: 5 }];
+  await ok(api.PATCH('/v1/config', { body: { ...withCanary, routes: { [id]: { split } } } }));
+  await ok(api.PATCH('/v1/config', { body: { pools: { canary: null }, routes: { [id]: { split: null } } } }));
+
   const edited = await ok(api.GET('/v1/config'));
   const route = edited.config.routes?.at(-1);
   if (route) route.response = { ...route.response, setHeaders: { 'X-Frame-Options': 'DENY' } };

@@ -222,6 +222,37 @@ describe('the guide to the admin API', { ...needs('jq'), concurrent: true }, () 
     await edge.stop();
   });
 
+  it.for([[[]], [['--host-header', 'shop.example']]])(
+    "gives a canary its share and the stable pool's Host, behind a proxy: %j",
+    needs('curl'),
+    async ([flags = []], { onTestFinished }) => {
+      const folder = mkdtempSync(join(scratch, 'canary-'));
+      const serve = (name: string) =>
+        startLocalServer(({ headers }, response) => response.end(`${name} ${headers.host}`));
+      const [stable, canary] = [await serve('stable'), await serve('canary')];
+      for (const { stop } of [stable, canary]) onTestFinished(stop);
+      const proxy = ['--trusted-proxy', '127.0.0.1'];
+      const edge = await start(folder, ['--processes', '1', '--origin', stable.url, ...proxy, ...flags]);
+      const { follow } = terminal(folder, edge.url, new URL(canary.url).port);
+      const { config: before } = await edge.api.config();
+      for (const title of ['Connect', 'Release a canary']) await follow(title);
+      const { config } = await edge.api.config();
+      expect(config.routes).toEqual([{ ...before.routes?.[0], split: [{ pool: 'canary', weight: 5 }] }]);
+      await edge.api.patchConfig({}, { wait: true });
+      const replies: string[] = [];
+      for (let client = 1; client <= 100; client++) {
+        const headers = { 'x-forwarded-for': `192.0.2.${client}` };
+        replies.push(await (await fetch(`${edge.url}/order`, { method: 'POST', headers })).text());
+      }
+      const host = flags[1] ?? new URL(edge.url).host;
+      expect(new Set(replies)).toEqual(new Set([`stable ${host}`, `canary ${host}`]));
+      expect(replies.filter((reply) => reply.startsWith('canary')).length).toBeLessThan(15);
+      await follow('End a canary');
+      expect((await edge.api.config()).config).toEqual(before);
+      await edge.stop();
+    },
+  );
+
   it('works with the demo, while visitors keep coming', needs('curl'), async () => {
     const folder = mkdtempSync(join(scratch, 'demo-'));
     const edge = await start(folder, ['--processes', '1', '--mock-port', '0']);

@@ -64,7 +64,9 @@ export const CONFIG_CALLS: readonly Operation[] = [
     ...CHANGE,
     method: 'PATCH',
     path: '/v1/config',
-    summary: 'Changes the configuration by a merge patch (RFC 7396).',
+    summary:
+      'Changes the configuration by a merge patch (RFC 7396). A list in `routes` replaces all routes; ' +
+      'an object patches the routes whose ids are its keys.',
     body: { type: 'document', describedBy: 'Config', mergePatch: true },
     responses: documentResponses,
     handle(call) {

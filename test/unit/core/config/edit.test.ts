@@ -247,3 +247,32 @@ describe('a preview', () => {
     ]);
   });
 });
+
+describe('a patch of routes by their ids', () => {
+  const a = { id: 'a', pool: 'web', cache: { enabled: true } };
+  const b = { id: 'b', pool: 'web' };
+  const patched = (routes: unknown) =>
+    applyEdit({ routes: [a, b] }, { type: 'merge', patch: { routes } }, () => null);
+
+  it.each([
+    [{ a: { split: [] } }, [{ ...a, split: [] }, b]],
+    [
+      { b: { pool: 'new' }, a: { cache: null } },
+      [
+        { id: 'a', pool: 'web' },
+        { ...b, pool: 'new' },
+      ],
+    ],
+    [{ a: null }, [b]],
+    [{}, [a, b]],
+    // A list replaces, and a lone route is left for the schema to refuse.
+    [[{ id: 'a' }], [{ id: 'a' }]],
+    [b, b],
+  ])('%j', (patch, routes) => {
+    expect(patched(patch)).toEqual({ type: 'edited', document: { routes } });
+  });
+
+  it.each(['c', 'constructor'])('does not create the route %s', (id) => {
+    expect(patched({ a: {}, [id]: { pool: 'web' } })).toMatchObject({ type: 'not-found' });
+  });
+});

@@ -222,3 +222,46 @@ describe('an access rule that can never apply', () => {
     expect(plan(merge({ routes }), { document: hidden }).type).toBe('invalid');
   });
 });
+
+describe("the Host of a route's pools", () => {
+  const backends = (more = {}) => [{ id: 'c', url: 'https://c.example.com', ...more }];
+  const PASSING = { passHost: true };
+  const NAMED = { backends: backends({ hostHeader: 'www.example.com' }) };
+  const LINKS = {
+    split: { routes: { all: { split: [{ pool: 'second', weight: 5 }] } } },
+    mirror: { routes: { all: { mirror: { pool: 'second' } } } },
+    fallback: { pools: { web: { fallbackPool: 'second' } } },
+    'fallback of a fallback': {
+      pools: { web: { fallbackPool: 'twin' }, twin: { fallbackPool: 'second' } },
+    },
+  };
+
+  describe.each(Object.entries(LINKS))('with a %s', (_, link) => {
+    it.each([
+      [PASSING, {}, ['second'], ['second']],
+      [NAMED, {}, ['second'], ['second']],
+      [{}, PASSING, ['web'], ['web']],
+      // Stated on both sides, as for a maintenance page.
+      [PASSING, { passHost: false }, ['second'], []],
+      [PASSING, NAMED, ['second'], []],
+      [PASSING, PASSING, [], []],
+      [NAMED, NAMED, [], []],
+      [{}, { passHost: false }, [], []],
+    ])('%j beside %j warns of %j, and at later changes of %j', (web, second, atOnce, later) => {
+      const document: ConfigDocument = {
+        ...DOCUMENT,
+        pools: {
+          web: { ...POOL, ...web },
+          twin: { ...POOL, ...web },
+          second: { backends: backends(), ...second },
+        },
+        routes: [{ id: 'all', pool: 'web' }],
+      };
+      const warned = ({ warnings }: AcceptedChange) =>
+        warnings.flatMap(({ path }) => /^pools\.(\w+)\.passHost$/.exec(path)?.[1] ?? []);
+      const linked = plan(merge(link), { document }) as AcceptedChange;
+      expect(warned(linked)).toEqual(atOnce);
+      expect(warned(plan(NEW_BOUND, { document: linked.document }) as AcceptedChange)).toEqual(later);
+    });
+  });
+});
