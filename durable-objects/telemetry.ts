@@ -10,7 +10,7 @@ import type { EventRecord, HostEvent, NewEvent, StoredEvent } from '../core/even
 import type { Delivery } from '../core/monitoring/alerts/alert-tracker.ts';
 import { receiversOf } from '../core/monitoring/alerts/receiver.ts';
 import { ConfiguredNames } from '../core/monitoring/metrics/configured-names.ts';
-import { failureContextOf } from '../core/monitoring/metrics/failure-report.ts';
+import { failureContextOf, missingPagesIn } from '../core/monitoring/metrics/failure-report.ts';
 import type { PassiveHealth } from '../core/monitoring/metrics/passive-health.ts';
 import { ReportThrottle } from '../core/monitoring/metrics/report-throttle.ts';
 import type { TailFilter } from '../core/monitoring/metrics/tail-filter.ts';
@@ -30,6 +30,7 @@ import type {
 import { directoryOf } from './shared/other-objects.ts';
 import { ResumableObject } from './shared/resumable-object.ts';
 import { sendTestAlerts } from './telemetry/alert-sender.ts';
+import { hasManyNotFound } from './telemetry/backend-tens.ts';
 import { CacheUseTracker } from './telemetry/cache-use-tracker.ts';
 import { CounterStore } from './telemetry/counter-store.ts';
 import { EventStore } from './telemetry/event-store.ts';
@@ -95,7 +96,17 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       storeEvents: (events) => this.eventStore.add(events),
       runs: (nowMs) => this.runStore.current(nowMs),
       context: (runs, nowMs) =>
-        failureContextOf(runs, this.#lastHour(nowMs), this.cacheUseTracker.recent(nowMs, BUSIEST_URLS).urls),
+        failureContextOf(
+          runs,
+          {
+            recent: (minutes) => this.trafficStore.recent(nowMs, Math.min(minutes, KEPT_MINUTES)),
+            exactSince: (atMs) => this.ring.seriesSince(atMs, nowMs),
+            cached: () => this.cacheUseTracker.recent(nowMs, BUSIEST_URLS),
+          },
+          nowMs,
+        ),
+      missingPages: (nowMs) =>
+        hasManyNotFound(this.ring.readTens(nowMs)) ? missingPagesIn(this.#lastHour(nowMs)) : undefined,
       recentUrls: () => this.#lastHour(Date.now()).urls,
       figures: (nowMs) => ({
         stats: this.#stats(nowMs),

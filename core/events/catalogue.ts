@@ -832,6 +832,7 @@ export const CATALOGUE = {
     'error',
     "most requests to the pool's backends fail, even if visitors get stale pages",
   ),
+  'url-down': found('site', 'error', 'a URL that visitors [depend on](monitoring.md#alerts) keeps failing'),
   'url-failing': found('site', 'warning', 'a URL or route keeps failing'),
   'requests-unrouted': found('site', 'error', 'no request matches a route, after a configuration change'),
   'config-unusable': found('site', 'error', 'the configuration has no route, or leaves a pool no backend'),

@@ -6,6 +6,7 @@ import {
   addHistogram,
   type DurationHistogram,
 } from '../../core/monitoring/metrics/duration-histogram.ts';
+import { NOT_FOUND_MIN } from '../../core/monitoring/problems/failure-runs.ts';
 import type { AttemptCount, TelemetryBatch, TruncatedCount } from '../interfaces/telemetry.ts';
 import type { SecondCounters } from './second-counters.ts';
 
@@ -91,6 +92,9 @@ export function mergeTens(tens: RingSeen['tens']): BackendTens {
   }
   return all;
 }
+
+export const hasManyNotFound = (tens: RingSeen['tens']): boolean =>
+  [...mergeTens(tens).values()].some(({ notFoundAttempts }) => notFoundAttempts >= NOT_FOUND_MIN);
 
 type Stored = readonly [
   pool: string,

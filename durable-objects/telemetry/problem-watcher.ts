@@ -41,6 +41,7 @@ export interface WatcherParts {
   readonly storeEvents: (events: readonly EventRecord[]) => void;
   readonly runs: (nowMs: number) => readonly FailureRun[];
   readonly context: (runs: readonly FailureRun[], nowMs: number) => FailureContext;
+  readonly missingPages: (nowMs: number) => Recorded['missingPages'];
   /** By "POOL/BACKEND". */
   readonly passiveHealth: (nowMs: number) => readonly (readonly [string, PassiveHealth])[];
   readonly recentUrls: () => readonly UrlCounts[];
@@ -112,9 +113,13 @@ export class ProblemWatcher {
     };
   }
 
-  #failures(nowMs: number): Pick<Recorded, 'runs' | 'context'> {
+  #failures(nowMs: number): Pick<Recorded, 'runs' | 'context' | 'missingPages'> {
     const runs = this.#parts.runs(nowMs);
-    return { runs, ...(needsContext(runs) && { context: this.#parts.context(runs, nowMs) }) };
+    return {
+      runs,
+      missingPages: this.#parts.missingPages(nowMs),
+      ...(needsContext(runs) && { context: this.#parts.context(runs, nowMs) }),
+    };
   }
 
   /** Brings forward what a clock that was ahead has scheduled, and replaces a lost alarm. Writes nothing otherwise. */

@@ -1,6 +1,6 @@
 // Feeds the telemetry batches into the runs of failures (core/monitoring/problems/failure-runs.ts). Written rows are billed, so the
 // runs are stored in a row that each batch writes anyway (second-ring.ts).
-import { withUrlPast } from '../../core/monitoring/metrics/failure-report.ts';
+import { withUrlRoles } from '../../core/monitoring/metrics/failure-report.ts';
 import type { TrafficSummary } from '../../core/monitoring/metrics/traffic-summary.ts';
 import {
   currentRuns,
@@ -29,7 +29,7 @@ export class RunStore {
     const isHealthy = runs.length === 0 && !batches.some(hasFailure);
     this.#runs = isHealthy
       ? runs
-      : withUrlPast(
+      : withUrlRoles(
           withSamples(runs, [...samplesOf(batches), ...urlSamplesOf(batches, nowMs)], nowMs),
           lastHour,
         );

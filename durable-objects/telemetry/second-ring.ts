@@ -21,6 +21,7 @@ import {
   encodeSecond,
   OTHER_SERIES,
   type SecondCounters,
+  type Series,
 } from './second-counters.ts';
 
 const RING_SECONDS = 300;
@@ -169,6 +170,14 @@ export class SecondRing {
   }
 
   /** Null if the row is used for later seconds by now. Seconds in the future have no claim to it. */
+  /** Null if the ring does not go back so far. */
+  seriesSince(atMs: number, nowMs: number): Series[] | null {
+    if (nowMs - atMs >= 1_000 * (RING_SECONDS - 1)) return null;
+    return this.read(nowMs).seconds.flatMap(([second, { series }]) =>
+      second >= Math.floor(atMs / 1_000) ? [...series.values()] : [],
+    );
+  }
+
   #read(ten: number, nowMs: number): Row | null {
     const [row] = this.#sql
       .exec<{ ten: number; seconds: string; backends: string }>(

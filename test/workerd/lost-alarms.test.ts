@@ -19,6 +19,7 @@ const senderOn = ({ storage }: DurableObjectState) =>
     figures: vi.fn(),
     runs: () => [],
     context: () => ({ failures: [], routes: [], urls: [] }),
+    missingPages: () => undefined,
     recentUrls: () => [],
     passiveHealth: () => [],
   });

@@ -9,6 +9,7 @@ import {
   TrafficSummary,
   type UrlWait,
 } from '../../core/monitoring/metrics/traffic-summary.ts';
+import type { UrlRecord } from '../../core/monitoring/metrics/url-record.ts';
 import type { TelemetryBatch } from '../../durable-objects/interfaces/telemetry.ts';
 import { DurationCounts } from './duration-counts.ts';
 import { TailBuffer } from './tail-buffer.ts';
@@ -45,6 +46,10 @@ export class DiagnosticsRecorder {
   request(line: RequestLine): void {
     this.#summary.addUrlRequest(line.route, line.url, line.durationMs);
     if (line.status >= 500) this.#summary.addFailure(line);
+  }
+
+  answer(route: string, url: string, record: UrlRecord): void {
+    this.#summary.addUrlRecord(route, url, record);
   }
 
   wait(route: string, url: string, wait: UrlWait, ms: number): void {

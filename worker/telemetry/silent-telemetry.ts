@@ -10,6 +10,7 @@ const SILENT: Record<keyof TelemetryRecorder, unknown> = {
     tail: { wantsRequests: false },
     isEmpty: true,
     request: nothing,
+    answer: nothing,
     wait: nothing,
     revalidation: nothing,
     refusal: nothing,

@@ -78,11 +78,15 @@ const subjectsOf = (problems: readonly Named[]): string[] => [
   ...new Set(problems.map(({ subject }) => subject)),
 ];
 
+/** That most of a subject's requests fail says that some do. */
+const IMPLIED_BY = new Map([
+  ['high-error-ratio', 'pool-failing'],
+  ['url-failing', 'url-down'],
+]);
+
 function describe(all: readonly ProblemRecord[]): string {
-  // That most of a pool's requests fail says that some do.
   const problems = all.filter(
-    ({ type, subject }) =>
-      type !== 'high-error-ratio' || !all.some((one) => isSame(one, { type: 'pool-failing', subject })),
+    ({ type, subject }) => !all.some((one) => isSame(one, { type: IMPLIED_BY.get(type) ?? '', subject })),
   );
   const sentences = problems.slice(0, SENTENCES_MAX).map(sentenceOf);
   const others = subjectsOf(problems.slice(SENTENCES_MAX));

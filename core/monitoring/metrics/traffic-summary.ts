@@ -8,6 +8,7 @@ import { endpointOf } from '../../http/url/endpoint.ts';
 import { OTHER } from './configured-names.ts';
 import { addDuration, addHistogram, type DurationHistogram } from './duration-histogram.ts';
 import { boundedName } from './heavy-hitters.ts';
+import { addRecord, type UrlRecord } from './url-record.ts';
 
 export interface ReasonCount {
   readonly reason: string;
@@ -29,7 +30,7 @@ interface Counts {
 }
 
 /** A URL with ids counts for its endpoint, and by itself too: one broken product page must not vanish among the others. */
-export interface UrlCounts extends Counts {
+export interface UrlCounts extends Counts, UrlRecord {
   /** Of an endpoint: an example, if possible one that has failed. */
   url: string;
   /** Set if these are the counts of an endpoint. */
@@ -97,6 +98,7 @@ const BACKENDS_MAX = 2_000;
 const BACKENDS_KEPT = 100;
 /** The length of each ranking, and of the list of failures. */
 export const RANKED_MAX = 50;
+const MISSING_KEPT = 10;
 const URL_REASONS_MAX = 3;
 /** More than there are reasons. */
 const ROUTE_REASONS_MAX = 64;
@@ -181,6 +183,10 @@ export class TrafficSummary {
     }
   }
 
+  addUrlRecord(route: string, url: string, record: UrlRecord): void {
+    for (const counts of this.#urlAndEndpoint(route, url)) addRecord(counts, record);
+  }
+
   addUrlWait(route: string, url: string, wait: UrlWait, ms: number): void {
     for (const counts of this.#urlAndEndpoint(route, url)) counts[wait] = (counts[wait] ?? 0) + ms;
   }
@@ -233,6 +239,7 @@ export class TrafficSummary {
       const counts = this.#urlCounts(one);
       if (one.failed > 0) counts.url = one.url;
       addCounts(counts, one, URL_REASONS_MAX);
+      addRecord(counts, one);
       counts.totalMs += one.totalMs;
       for (const wait of WAITS) if (one[wait]) counts[wait] = (counts[wait] ?? 0) + one[wait];
       counts.maxMs = Math.max(counts.maxMs, one.maxMs);
@@ -253,6 +260,8 @@ export class TrafficSummary {
   data(watched: readonly string[] = []): SummaryData {
     const others = [
       ...this.top(({ unseen }) => unseen?.failed ?? 0, RANKED_MAX),
+      // A 404 is quick, so its URL leads no ranking.
+      ...this.top(({ missingAt, requests }) => (missingAt ? requests : 0), MISSING_KEPT),
       ...this.urls.filter(({ endpoint, url }) => watched.includes(endpoint ?? url)),
     ];
     const rounded = (weight: number) => Math.round(weight * 100) / 100;

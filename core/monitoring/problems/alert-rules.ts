@@ -38,6 +38,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   'pool-failing': { of: 'pool', waitMs: LASTING_MS },
   panic: { of: 'pool', waitMs: RESTART_MS },
   'pool-overloaded': { of: 'pool', waitMs: LASTING_MS },
+  'url-down': { of: 'traffic', waitMs: LASTING_MS },
   'binding-missing': { of: 'backend', waitMs: 0 },
   'backend-unhealthy': { of: 'backend', waitMs: RESTART_MS },
   'backend-failing': { of: 'backend', waitMs: RESTART_MS },
@@ -62,7 +63,7 @@ export const isOfBackend = ({ type }: ProblemRecord): boolean => getOwn(RULES, t
 export function rankOf({ type, announced, cause }: ProblemRecord): number {
   if (severityOf(type) === 'warning')
     return Number(severityOf((announced ?? cause)?.type ?? type) === 'error');
-  return getOwn(RULES, type)?.of === 'backend' ? 1 : OUTAGE_RANK;
+  return getOwn(RULES, type)?.of === 'backend' || type === 'url-down' ? 1 : OUTAGE_RANK;
 }
 
 export const leadersFirst = (problems: readonly ProblemRecord[]): ProblemRecord[] =>

@@ -53,6 +53,7 @@ export const subjectOf = (run: FailureRun): string =>
 const SCOPES: Readonly<Record<string, readonly RunScope[]>> = {
   'high-error-ratio': ['site', 'origin', 'fetches'],
   'pool-failing': ['most-fetches'],
+  'url-down': ['url'],
   'url-failing': ['url', 'route', 'pages'],
 };
 

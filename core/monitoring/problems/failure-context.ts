@@ -1,5 +1,5 @@
-// What the last hour's traffic adds to the runs of failures: why the latest requests failed, and how much each failing
-// URL matters to its pool.
+// What the last hour's traffic adds to the runs of failures: why the latest requests failed, how many were served
+// meanwhile, and which pages have gone missing.
 import type { RequestLine } from '../../control-plane/api/diagnostics.ts';
 import { endpointOf } from '../../http/url/endpoint.ts';
 import { isOfPool } from './failing-pools.ts';
@@ -8,21 +8,30 @@ import type { FailureRun, Span } from './failure-runs.ts';
 export type FailedRequest = Pick<RequestLine, 'at' | 'route' | 'pool' | 'url'> &
   NonNullable<RequestLine['error']>;
 
-export interface UrlUse {
+/** The requests since a URL's first failure, cache hits included. */
+export interface UrlShare {
   readonly route: string;
   /** The URL or endpoint. */
   readonly name: string;
-  /** Cache hits included. */
+  /** Its own that have failed, or got a stale response. */
   readonly requests: number;
+  readonly routes: readonly (readonly [route: string, requests: number])[];
 }
 
 export interface FailureContext {
   /** The newest first. */
   readonly failures: readonly FailedRequest[];
-  /** Cache hits included. */
-  readonly routes: readonly { readonly route: string; readonly requests: number }[];
-  /** Those that have a run. */
-  readonly urls: readonly UrlUse[];
+  /** Of each URL that may be all that fails in its pool. 0.8.0 does not send them. */
+  readonly shares?: readonly UrlShare[];
+  /** During an upgrade, an edge of 0.8.0 reads these two. */
+  readonly urls?: readonly never[];
+  readonly routes?: readonly never[];
+}
+
+/** A URL that has been both served and answered with 404 in the last hour. The backends are `POOL/BACKEND`. */
+export interface MissingPage {
+  readonly servedBy: readonly string[];
+  readonly missingAt: readonly string[];
 }
 
 /** Reading the last hour is costly, and only the problems of the site and of its pools need it. */

@@ -79,6 +79,12 @@ export interface Sample extends Span {
   readonly earlier?: number;
 }
 
+/**
+ * `essential`: the front page, or a write or private page that used to work. `ordinary`: another write, or another page
+ * that used to work. `minor`: all else, such as a feed or an image.
+ */
+export type UrlRole = 'essential' | 'ordinary' | 'minor';
+
 export interface FailureRun extends Span {
   /** The requests after `lastAt`. */
   readonly after: Counts;
@@ -86,8 +92,8 @@ export interface FailureRun extends Span {
   readonly spared?: string | undefined;
   /** For a URL: it has only failed together with others, and those work again. */
   readonly isOutageOver?: boolean;
-  /** For a URL: writes to it fail, or it worked in the hour before this run and is uncached or has an id or a query. */
-  readonly speaksForPool?: boolean | undefined;
+  /** For a URL. Unset until it is needed. */
+  readonly role?: UrlRole | undefined;
 }
 
 const NONE: Counts = { requests: 0, failed: 0 };
@@ -178,7 +184,7 @@ function withSample(run: FailureRun | undefined, { earlier = 0, ...sample }: Sam
         ...plus(run, after),
         since: run.since,
         after: last,
-        speaksForPool: run.speaksForPool,
+        role: run.role,
       }
     : { ...run, after: plus(after, last) };
 }

@@ -75,7 +75,7 @@ export const isFoundByCheck = (type: string): boolean =>
   definitionOf(type).check !== undefined && resolvingTypesOf(type).length === 0;
 
 export const isOfRequests = (type: string): boolean =>
-  ['high-error-ratio', 'pool-failing', 'url-failing'].includes(type);
+  ['high-error-ratio', 'pool-failing', 'url-down', 'url-failing'].includes(type);
 
 export const isActive = ({ type, overAt, lastAt }: ProblemRecord, nowMs: number): boolean =>
   overAt === null || (onlyRepeats(type) && nowMs - lastAt < REPEAT_MS);

@@ -75,7 +75,7 @@ export function checkPools(inputs: StatusInputs, commands: Commands): PoolsRepor
       return (
         outlierFault(name, backend, fault, attempts, inputs) ??
         fault ??
-        missingPagesFault(name, backend, attempts) ??
+        missingPagesFault(name, backend, attempts, inputs) ??
         []
       );
     });
@@ -188,8 +188,13 @@ function outlierFault(
   return { backend, type, what, since: compared?.since ?? event?.at ?? null, event, isOutlier: true };
 }
 
-function missingPagesFault(name: string, backend: Backend, attempts: PoolAttempts): BackendFault | null {
-  const compared = attempts.compareNotFound(backend.id);
+function missingPagesFault(
+  name: string,
+  backend: Backend,
+  attempts: PoolAttempts,
+  { recorded }: StatusInputs,
+): BackendFault | null {
+  const compared = attempts.compareNotFound(backend.id, recorded?.missingPages ?? []);
   if (compared === null) return null;
   const { own, peers, since } = compared;
   const what =

@@ -35,6 +35,7 @@ import { mainCauseOf } from './main-cause.ts';
 import type { Problem, StatsSeen, StatusInputs } from './status-inputs.ts';
 
 const WINDOW_S = 60;
+const PURGE_ADVICE = 'Purge these URLs, and give errors no TTL, or a short one';
 
 /** A figure is null if there was no request to calculate it from. */
 type TrafficSummary = NonNullable<Status['traffic']>;
@@ -78,7 +79,7 @@ export function checkTraffic(inputs: StatusInputs, commands: Commands): TrafficR
   const ofSite = outage && highErrorRatio(outage, inputs, commands);
   const ofParts = [
     ...poolProblems(runs, outage, inputs, commands),
-    ...urlProblems(failing, outage && mainUrlOf(outage, runs), inputs, commands),
+    ...urlProblems(failing, outage, outage && mainUrlOf(outage, runs), inputs, commands),
   ];
   if (outage && ofSite)
     return {
@@ -125,13 +126,6 @@ function mainUrlOf(outage: FailureRun, runs: readonly FailureRun[]): FailureRun 
   return worst && 2 * worst.failed > outage.failed ? worst : null;
 }
 
-/** Backends are blamed only if a pool fails. A maintenance page, for example, has none. */
-function causeWithoutPool(runs: readonly FailureRun[]): string | undefined {
-  const route = runs.find(({ scope }) => scope === 'route');
-  if (route === undefined || runs.some(isOfPool)) return undefined;
-  return `route ${plain(route.subject)} returned 5xx responses without contacting a backend`;
-}
-
 function highErrorRatio(outage: FailureRun, inputs: StatusInputs, commands: Commands): Problem {
   const { incidents, recorded, nowMs } = inputs;
   const runs = (recorded?.runs ?? []).filter(({ lastAt }) => lastAt >= outage.since);
@@ -139,7 +133,12 @@ function highErrorRatio(outage: FailureRun, inputs: StatusInputs, commands: Comm
   const cause = mainCauseOf(outage, worst, inputs);
   // Shed requests have no event of their own, and that of the incident names the shard.
   const shed = cause?.event ? undefined : incidents.find(({ event }) => event.type === 'load-shed')?.event;
-  const ownCause = shed ? messageOf(shed) : cause ? plain(cause.detail) : causeWithoutPool(runs);
+  const ownCause = shed ? messageOf(shed) : cause && plain(cause.detail);
+  // Failed requests are kept for an hour. After that, only the run of a pool shows where they failed.
+  const isOfBackends =
+    recorded === undefined ||
+    runs.some(isOfPool) ||
+    recorded.context?.failures.some(({ code }) => code === 'origin-error');
   const share = worst && isNewIn(outage, worst) && worst.failed >= outage.failed ? 'all' : 'most';
   const where = worst ? `, ${share} for ${plain(nameOf(worst))}` : '';
   const routed = routedPools(inputs);
@@ -151,14 +150,14 @@ function highErrorRatio(outage: FailureRun, inputs: StatusInputs, commands: Comm
     subject: 'traffic',
     since: outage.since,
     failedRequests: outage.failed,
-    what: `${failedShare(outage.failed, requestsOf(outage))}${where}: ${ownCause ?? 'the backends returned 5xx responses'}`,
+    what: `${failedShare(outage.failed, requestsOf(outage))}${where}: ${ownCause ?? (isOfBackends ? 'the backends returned 5xx responses' : 'their cause is no longer recorded')}`,
     todo: ownCause
-      ? `Fix the cause in the message. List the failed requests: ${commands.get('traffic')}`
+      ? `${cause?.source === 'cache' ? PURGE_ADVICE : 'Fix the cause in the message'}. List the failed requests: ${commands.get('traffic')}`
       : `Check the logs of your servers. Find the failing URLs and backends: ${commands.get('traffic')}`,
     event: (cause?.event ?? shed)?.id ?? null,
     record: {
       ...recordOf(outage, inputs),
-      pools: routed.length > 1 ? failing : routed,
+      pools: cause?.source === 'route' ? [] : routed.length > 1 ? failing : routed,
       // Pools must not share an alert, so each of several is alerted for its own part of this sum.
       ...(((routed.length > 1 && failing.length > 0) || !isGrowing(outage, nowMs)) && { lastingAt: 0 }),
     },

@@ -5,6 +5,7 @@ import type { Config, Pool } from '../../config/schema/schema.ts';
 import type { BackendTraffic } from '../../control-plane/api/telemetry.ts';
 import { type Attempts, isFarWorse } from '../../load-balancing/health/far-worse.ts';
 import { HASHING } from '../../strategy-traits.ts';
+import type { MissingPage } from '../problems/failure-context.ts';
 import { NOT_FOUND_MIN, NOT_FOUND_RATIO_MIN } from '../problems/failure-runs.ts';
 import type { StatsSeen } from './status-inputs.ts';
 
@@ -23,6 +24,8 @@ const RECOVERED_MS = 60_000;
 /** A peer with more 404s may lack the same pages, and is no standard of comparison. */
 const PEER_RATIO_MAX = 0.5;
 const STICKY_MS_MIN = 60_000;
+/** Hashing by URL gives a page to one backend only. One page that it no longer serves may have been deleted. */
+const OWN_PAGES_MIN = 2;
 
 const plus = (a: Attempts, b: Attempts, sign = 1): Attempts => ({
   attempts: a.attempts + sign * b.attempts,
@@ -52,7 +55,9 @@ const hasServed = ({ attempts, failed }: Attempts): boolean => failed < attempts
 export class PoolAttempts {
   /** The newest first. */
   readonly #tens: Ten[];
+  readonly #name: string;
   readonly #isSticky: boolean;
+  readonly #hashes: boolean;
   /** The most failures of a URL of the pool that fails nearly always, and so on every backend. */
   readonly #ofBrokenUrl: number;
 
@@ -64,6 +69,8 @@ export class PoolAttempts {
       const ofServing = sum([...totals.values()].filter(hasServed));
       return { at: 1_000 * second, byId, all: sum([...byId.values()]), ofServing };
     });
+    this.#name = name;
+    this.#hashes = HASHING.includes((pools[name] as Pool).strategy.type);
     this.#isSticky = isSticky(pools[name] as Pool);
     const isReached = (id: string) => {
       const { pool = '', split = [] } = routes.find((route) => route.id === id) ?? {};
@@ -116,7 +123,7 @@ export class PoolAttempts {
   }
 
   /** Like `compare`, for a backend that answers nearly every request with 404, as after a deploy that left it no files. */
-  compareNotFound(id: string): Comparison | null {
+  compareNotFound(id: string, missing: readonly MissingPage[]): Comparison | null {
     // Hashing and sticky sessions send a scanner to one backend, where it can outnumber the visitors.
     const ratioMin = this.#isSticky ? 1 : NOT_FOUND_RATIO_MIN;
     const tens = this.#tens.map(({ at, byId }) => ({ at, byId, own: pagesOf(byId.get(id)) }));
@@ -126,8 +133,29 @@ export class PoolAttempts {
     if (own.failed < NOT_FOUND_MIN) return null;
     if (this.#isSticky && streak.every(({ at }) => at - servedAt < STICKY_MS_MIN)) return null;
     const others = new Set(streak.flatMap(({ byId }) => [...byId.keys()].filter((peer) => peer !== id)));
-    const all = [...others].map((peer) => sum(streak.map(({ byId }) => pagesOf(byId.get(peer)))));
-    const peers = sum(all.filter(({ attempts, failed }) => failed < PEER_RATIO_MAX * attempts));
-    return isFarWorse(own, peers, sum(all).failed) ? { own, peers, since: streak.at(-1)?.at ?? 0 } : null;
+    const all = [...others].map((peer) => ({
+      peer,
+      ...sum(streak.map(({ byId }) => pagesOf(byId.get(peer)))),
+    }));
+    const sound = all.filter(({ attempts, failed }) => failed < PEER_RATIO_MAX * attempts);
+    const peers = sum(sound);
+    if (!isFarWorse(own, peers, sum(all).failed)) return null;
+    const soundIds = sound.map(({ peer }) => peer);
+    return this.#lacksRealPages(id, soundIds, missing) ? { own, peers, since: streak.at(-1)?.at ?? 0 } : null;
+  }
+
+  /** A scanner may be all that reaches one backend of a cached site, and no backend has the pages that it asks for. */
+  #lacksRealPages(id: string, soundIds: readonly string[], missing: readonly MissingPage[]): boolean {
+    const prefix = `${this.#name}/`;
+    const lacked = missing.filter(
+      ({ missingAt }) =>
+        missingAt.includes(prefix + id) && !soundIds.some((peer) => missingAt.includes(prefix + peer)),
+    );
+    const isOfPeer = (backend: string) => backend.startsWith(prefix) && backend !== prefix + id;
+    return (
+      lacked.some(({ servedBy }) => servedBy.some(isOfPeer)) ||
+      (this.#hashes &&
+        lacked.filter(({ servedBy }) => servedBy.includes(prefix + id)).length >= OWN_PAGES_MIN)
+    );
   }
 }

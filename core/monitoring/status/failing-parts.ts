@@ -22,9 +22,9 @@ import {
 } from '../problems/failure-runs.ts';
 import { type Finding, isOfRequests, isSame } from '../problems/problem.ts';
 import type { Commands } from './commands.ts';
-import { largestGroup } from './main-cause.ts';
-import { isOfMinorUrl } from './minor-url.ts';
+import { largestGroup, ownCauseIn } from './main-cause.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
+import { isOfMinorUrl, isUrlDown } from './url-severity.ts';
 
 /** A body may break off after its request was counted. */
 export const requestsOf = ({ requests, failed }: Counts): number => Math.max(requests, failed);
@@ -97,14 +97,18 @@ export function poolProblems(
       const claim = `Pool ${plain(name)} ${run === most ? 'is failing' : 'has errors'}`;
       // Visitors need not have seen a fetch fail.
       const failed = run.scope === 'origin' ? run.failed : undefined;
+      const own = run.scope === 'origin' ? ownCauseIn(run, inputs) : null;
       return {
         kind: run === most ? 'pool-failing' : 'high-error-ratio',
         severity: 'error',
         subject: name,
         since: run.since,
         ...(failed !== undefined && { impact: 'failures', failedRequests: failed }),
-        what: `${claim}${isStale ? ', and visitors get stale pages' : ''}: ${failedShare(run.failed, requestsOf(run))} at the origin`,
-        todo: `Check the logs of its servers. Find the failing URLs and backends: ${commands.get('traffic')}`,
+        what: `${claim}${isStale ? ', and visitors get stale pages' : ''}: ${failedShare(run.failed, requestsOf(run))}${own === null ? ' at the origin' : `: ${plain(own)}`}`,
+        todo:
+          own === null
+            ? `Check the logs of its servers. Find the failing URLs and backends: ${commands.get('traffic')}`
+            : `Fix the cause in the message. List the failed requests: ${commands.get('traffic')}`,
         event: null,
         isHidden: !isNews || run !== reported.find(isEstablished),
         record: { ...recordOf(run, inputs), pools: [name] },
@@ -113,16 +117,18 @@ export function poolProblems(
   });
 }
 
-/** `named`: the URL that the site's problem names. */
+/** `outage`: that of the whole site. `named`: the URL that its problem names. */
 export function urlProblems(
   failing: readonly FailureRun[],
+  outage: FailureRun | null,
   named: FailureRun | null,
   inputs: StatusInputs,
   commands: Commands,
 ): Problem[] {
   const shown = failing.filter((run) => run !== named).slice(0, FAILING_SHOWN);
   const broken = failingPools(configuredRuns(inputs), inputs.nowMs).map(({ name }) => name);
-  return failing.map((run) => {
+  const reported = reportedPools(configuredRuns(inputs), inputs).map(({ name }) => name);
+  return failing.flatMap((run) => {
     const { subject, url, endpoint, failed, since, isStale, spared } = run;
     const where = `${url === undefined ? 'on route' : 'for'} ${plain(nameOf(run))}`;
     const rest = `${spared ? ', apart from one URL that works' : ''}${isStale ? ': visitors get stale pages' : ''}`;
@@ -131,7 +137,7 @@ export function urlProblems(
     const pools = routesOf(inputs).flatMap((route) => (route.id === subject ? poolsOfRoute(route) : []));
     // The URLs of a split route go with the alert of the pool that fails.
     const failingOwn = pools.filter((name) => broken.includes(name));
-    return {
+    const warning: Problem = {
       kind: 'url-failing',
       severity: 'warning',
       ...(!isStale && { failedRequests: failed }),
@@ -151,6 +157,17 @@ export function urlProblems(
         pools: failingOwn.length > 0 ? failingOwn : pools,
       },
     };
+    const isOpen = inputs.recorded?.open.some((one) =>
+      isSame(one, { type: 'url-down', subject: subjectOf(run) }),
+    );
+    // In an outage, the error of the site or pool stands for all URLs, and some get no request after it.
+    const isAlone =
+      outage === null && !pools.some((name) => reported.includes(name)) && isGrowing(run, inputs.nowMs);
+    if (!isOpen && !(isAlone && isUrlDown(run))) return warning;
+    return [
+      { ...warning, kind: 'url-down', severity: 'error', isHidden: false },
+      { ...warning, isHidden: true },
+    ];
   });
 }
 

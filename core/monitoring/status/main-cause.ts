@@ -7,12 +7,12 @@ import { newestEvent, type StatusInputs } from './status-inputs.ts';
 export interface Cause {
   readonly detail: string;
   readonly event: StoredEvent | null;
+  /** Set if Roundel has served the responses by itself. */
+  readonly source?: 'route' | 'cache';
 }
 
 /** Only the failures of an outage's last minute count, so that a repair shows the next cause. */
 const WINDOW_MS = 60_000;
-/** These are responses, not errors of Roundel's own. */
-const RESPONSES = ['origin-error', 'cached-error', 'fixed-response'];
 
 /** The items that share the commonest key. Of groups of equal weight, the one that comes first. */
 export function largestGroup<T>(
@@ -26,7 +26,7 @@ export function largestGroup<T>(
   return items.filter((item) => keyOf(item) === largest?.[0]);
 }
 
-/** Null if most of the failures are 5xx responses. `url`: the run of the URL that is named beside the cause. */
+/** Null if most of the failures are the backends' 5xx responses, or if none is known. `url`: the run of the URL that is named beside the cause. */
 export function mainCauseOf(
   outage: FailureRun,
   url: FailureRun | null,
@@ -44,9 +44,33 @@ export function mainCauseOf(
     const event = eventOf(({ at, subject }) => at >= fromMs && subject === (url?.subject ?? subject));
     return event && { detail: detailOf(event).detail, event };
   }
-  if (RESPONSES.includes(main.code)) return null;
+  if (main.code === 'origin-error') return null;
+  if (main.code === 'fixed-response')
+    return {
+      detail: `route ${main.route} returned 5xx responses without contacting a backend`,
+      event: null,
+      source: 'route',
+    };
+  if (main.code === 'cached-error')
+    return {
+      detail: `route ${main.route} served 5xx responses from the cache`,
+      event: null,
+      source: 'cache',
+    };
   const event = eventOf(({ subject, detail }) => subject === main.route && detail.code === main.code);
   return { detail: main.detail, event };
+}
+
+/** The cause of most of a pool's latest failures, unless they happened at its backends. */
+export function ownCauseIn(
+  { subject, since, lastAt }: FailureRun,
+  { recorded }: StatusInputs,
+): string | null {
+  const fromMs = Math.max(since, lastAt - WINDOW_MS);
+  const failures = recorded?.context?.failures ?? [];
+  const main = commonest(failures.filter(({ at, pool }) => at >= fromMs && pool === subject));
+  // No backend is available because they have failed.
+  return main === undefined || /^(origin-|no-backend)/.test(main.code) ? null : main.detail;
 }
 
 /** Two backends that refuse connections are one cause, although their details differ. */

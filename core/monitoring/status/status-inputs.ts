@@ -18,7 +18,7 @@ import type { DurationQuantiles, Stats, StatsSecond } from '../../control-plane/
 import type { LookupStatus } from '../../control-plane/discovery/lookup-state.ts';
 import type { EventType, StoredEvent } from '../../events/event.ts';
 import type { EvictionSeries } from '../../events/evictions.ts';
-import type { FailureContext } from '../problems/failure-context.ts';
+import type { FailureContext, MissingPage } from '../problems/failure-context.ts';
 import type { FailureRun } from '../problems/failure-runs.ts';
 import type { Finding } from '../problems/problem.ts';
 import type { ProblemLog } from '../problems/problem-log.ts';
@@ -87,6 +87,8 @@ export interface Recorded extends Pick<ProblemLog, 'open' | 'changes'> {
   readonly runs: readonly FailureRun[];
   /** Absent unless the site or a pool has a run. */
   readonly context?: FailureContext | undefined;
+  /** Absent unless a backend answers many requests with 404. */
+  readonly missingPages?: readonly MissingPage[] | undefined;
   readonly history: readonly PastProblem[];
   /** Those whose next alert is being retried. */
   readonly failingWebhooks?: readonly { readonly host: string; readonly since: number }[];

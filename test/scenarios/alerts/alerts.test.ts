@@ -5,7 +5,7 @@ import { afterAll, expect, it } from 'vitest';
 import { judge } from './judge.ts';
 import type { WatchedSite } from './model.ts';
 import { openPlayer } from './player.ts';
-import { controlOf, withLoneUrl, withTwoFaults } from './sites.ts';
+import { controlOf, withLoneUrl, withTrap, withTwoFaults } from './sites.ts';
 
 const NO_FAULT = { missed: [], covered: [], late: [], unended: [], needless: [], untrue: [] };
 
@@ -54,4 +54,17 @@ it.each([
   expect(site.summary).toContain(kind);
   const { messages } = await playRight(site);
   expect(messages.some((one) => !one.startsWith('url-failing'))).toBe(pages);
+});
+
+it.each([
+  ['dead front page', 6],
+  ['feed that breaks', 1],
+  ['checkout beside private pages', 2],
+  ['scanner', 3],
+  ['maintenance route', 4],
+  ['cached error', 5],
+])('judges the %s of site %i by what visitors saw', async (kind, seed) => {
+  const site = withTrap(seed);
+  expect(site.summary).toContain(kind);
+  expect((await playRight(site)).failing).toHaveLength(kind === 'scanner' ? 0 : 1);
 });

@@ -53,6 +53,7 @@ export const claimsOfStatus = ({ problems }: Status, atMs: number, startedAt: nu
   }));
 
 const CAUSES: readonly (readonly [Cause, RegExp])[] = [
+  ['own', /without contacting a backend|from the cache/],
   ['timeout', /no response headers|no response within|timed out|stopped responding/],
   ['delay', /overdue/],
   ['connection', /connection (refused|closed|lost)|\b52[0-3]\b/],

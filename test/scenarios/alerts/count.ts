@@ -5,7 +5,7 @@ import { fromCheckout } from '../failover/build.ts';
 import { seedsIn } from '../harm/seeds.ts';
 import { judge } from './judge.ts';
 import { openPlayer } from './player.ts';
-import { controlOf, withLoneUrl, withTwoFaults } from './sites.ts';
+import { controlOf, withLoneUrl, withTrap, withTwoFaults } from './sites.ts';
 
 const { values, positionals } = parseArgs({
   options: { on: { type: 'string' }, verbose: { type: 'boolean' } },
@@ -15,7 +15,7 @@ const player = values.on === undefined ? openPlayer() : openPlayer(fromCheckout(
 const totals: Record<string, number> = {};
 try {
   for (const seed of (positionals.length > 0 ? positionals : ['1-40']).flatMap(seedsIn))
-    for (const site of [withTwoFaults(seed), controlOf(seed), withLoneUrl(seed)]) {
+    for (const site of [withTwoFaults(seed), controlOf(seed), withLoneUrl(seed), withTrap(seed)]) {
       const history = await player.play(site);
       const findings = judge(site, history);
       for (const [name, { length }] of Object.entries(findings)) totals[name] = (totals[name] ?? 0) + length;

@@ -20,6 +20,8 @@ export interface WatchedSite extends Site {
   readonly subjects: readonly Subject[];
   /** Its fault is worth only a warning. */
   readonly mustNotPage?: boolean;
+  /** Roundel itself answers the paths that begin with `prefix` with an error, from a route or the cache. */
+  readonly ownErrors?: Span & { readonly prefix: string };
   /** These clients each hold an event stream, and reconnect. A server that stops cuts its streams. */
   readonly streams?: { readonly clients: number; readonly untilMs: number };
 }

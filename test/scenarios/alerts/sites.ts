@@ -1,6 +1,6 @@
 // Turns a generated broken site into one whose owner must be told: its incident lasts, and a second fault overlaps it.
 // Its control has the same visitors, with stray errors and a deploy instead. A third site is so well cached that only one
-// URL reaches its origin.
+// URL reaches its origin. On a fourth, it is easy to misjudge how bad a fault is, or whose it is.
 import { seededRandom } from '../../../core/random.ts';
 import { Chance } from '../../../tools/simulate/engine/chance.ts';
 import { wordOf } from '../harm/generate/audience.ts';
@@ -292,3 +292,148 @@ export function withLoneUrl(seed: number): WatchedSite {
     visits: withLone({ target: '/feed', resource }),
   };
 }
+
+const TRAPS = [
+  'dead front page',
+  'feed that breaks',
+  'checkout beside private pages',
+  'scanner',
+  'maintenance route',
+  'cached error',
+] as const;
+type Trap = (typeof TRAPS)[number];
+
+const TRAP_FROM_S = 30;
+const TRAP_S = 110;
+/** The site's visitors stop with the fault, so the end of its alert is not due. */
+const TRAPPED = { fromMs: 1_000 * TRAP_FROM_S, untilMs: Number.MAX_SAFE_INTEGER };
+const FOR_AN_HOUR = { workMs: 20, ttlSeconds: 3_600 };
+const FEED = { 'content-type': 'application/rss+xml' };
+const BREAKS = { exception: { ...TRAPPED, status: 500 } };
+
+/** A cached site with working pages, and one of TRAPS, which the seeds take in turn. */
+export function withTrap(seed: number): WatchedSite {
+  const kind = TRAPS[seed % TRAPS.length] as Trap;
+  const { login: _, ...steady } = steadySite(seed, TRAP_S, 200);
+  const routes = (steady.config.routes ?? []).map((one) => ({
+    ...one,
+    cache: { ...one.cache, enabled: true },
+  }));
+  const site: WatchedSite = {
+    ...steady,
+    summary: `${steady.summary}, hits and a ${kind}`,
+    config: { ...steady.config, routes },
+    pauses: [],
+    faults: [],
+    calls: [statusAt(TRAP_S - 2)],
+    visits: steady.visits.map((visit, i) => ({
+      ...visit,
+      method: 'GET',
+      target: `/${wordOf(i % 5)}`,
+      cookies: [],
+      resource: FOR_AN_HOUR,
+    })),
+  };
+  return TRAP_SETTERS[kind](site, chanceOf(seed, 6));
+}
+
+const changed = (site: Site, change: (i: number, visit: Visit) => Partial<Visit> | false): Visit[] =>
+  site.visits.map((visit, i) => ({ ...visit, ...change(i, visit) }));
+
+const isLone = (i: number): boolean => i % LONE_EVERY === LONE_EVERY - 1;
+
+const TRAP_SETTERS: Record<Trap, (site: WatchedSite, chance: Chance) => WatchedSite> = {
+  // Either the only page or video of a second pool, whose files nobody loads any more, or the front page among others.
+  'dead front page'(site, chance) {
+    const [target, type] = chance.pick([
+      ['/event', 'text/html'],
+      ['/event/live.m3u8', 'application/vnd.apple.mpegurl'],
+      ['/', 'text/html'],
+    ] as const);
+    const headers = { 'cache-control': 'public, s-maxage=2', 'content-type': type };
+    const page = { target, resource: { workMs: 20, ttlSeconds: 2, headers, ...BREAKS } };
+    const subjects = [
+      { ...url(target, TRAPPED), pattern: target === '/' ? 'shop.test/ ' : 'event', mustPage: true },
+    ];
+    if (target === '/') {
+      const account = { target: '/account', resource: { workMs: 20 } };
+      return { ...site, subjects, visits: changed(site, (i) => (isLone(i) ? page : i % 2 === 0 && account)) };
+    }
+    const files = site.visits
+      .filter(({ atMs }, i) => isLone(i) && atMs < TRAPPED.fromMs)
+      .flatMap((visit) =>
+        times(60, (i) => ({ ...visit, target: `/event/${wordOf(i % 4)}.jpg`, resource: FOR_AN_HOUR })),
+      );
+    const visits = [...changed(site, (i) => isLone(i) && page), ...files].sort((a, b) => a.atMs - b.atMs);
+    return {
+      ...withPool(site, 'event'),
+      subjects: subjects.map((one) => ({ ...one, pool: 'event' })),
+      visits,
+    };
+  },
+
+  // It is served stale, or must not be, or was never cached.
+  'feed that breaks'(site, chance) {
+    const headers = {
+      'cache-control': chance.pick(['public, max-age=1', 'public, s-maxage=1', 'no-store']),
+      ...FEED,
+    };
+    const target = chance.pick(['/feed', '/feed?format=rss']);
+    const feed = { target, resource: { workMs: 20, ttlSeconds: 1, headers, ...BREAKS } };
+    const visits = changed(site, (i) => isLone(i) && feed);
+    return { ...site, mustNotPage: true, subjects: [url('/feed', TRAPPED)], visits };
+  },
+
+  'checkout beside private pages'(site, chance) {
+    const method = chance.pick(['GET', 'POST'] as const);
+    const checkout = { method, target: '/checkout', resource: { workMs: 20, ...BREAKS } };
+    const account = { target: '/account', resource: { workMs: 20 } };
+    return {
+      ...site,
+      subjects: [{ ...url('/checkout', TRAPPED), mustPage: true }],
+      visits: changed(site, (i) => (isLone(i) ? checkout : account)),
+    };
+  },
+
+  // Each client stays with one backend, so the scanner's may get nothing else.
+  scanner(site) {
+    const { pools } = site.config;
+    const web = { ...pools?.web, strategy: { type: 'consistent-hash' }, affinity: { type: 'none' } } as const;
+    return {
+      ...site,
+      config: { ...site.config, pools: { ...pools, web } },
+      visits: changed(site, (i) =>
+        i % 3 === 0
+          ? { ...failing(`/old-${i}.php`, { ...TRAPPED, fromMs: 0 }, 404), client: 1_000 }
+          : i % 3 === 1 && { target: '/account', resource: { workMs: 20 }, client: 0 },
+      ),
+    };
+  },
+
+  // A broken feed gives the pool failures too.
+  'maintenance route'(site) {
+    const closed = { id: 'closed', match: { paths: ['/store/*'] }, respond: { status: 503 } };
+    const feed = { target: '/feed', resource: { workMs: 20, headers: FEED, ...BREAKS } };
+    return {
+      ...site,
+      config: { ...site.config, routes: [closed, ...(site.config.routes ?? [])] },
+      ownErrors: { ...TRAPPED, prefix: '/store/' },
+      subjects: [{ name: 'closed', pool: 'web', pattern: 'route closed', mustPage: true, ...TRAPPED }],
+      visits: changed(site, (i, { atMs }) =>
+        isLone(i) ? feed : i % 2 === 0 && atMs >= TRAPPED.fromMs && { target: `/store/${wordOf(i % 5)}` },
+      ),
+    };
+  },
+
+  // The origin sends a 503 with a TTL.
+  'cached error'(site) {
+    const exception = { ...TRAPPED, status: 503, ttlSeconds: 3_600 };
+    const sale = { target: '/sale', resource: { ...FOR_AN_HOUR, exception } };
+    return {
+      ...site,
+      ownErrors: { ...TRAPPED, prefix: '/sale' },
+      subjects: [{ name: '/sale', pool: 'web', pattern: 'from the cache', mustPage: true, ...TRAPPED }],
+      visits: changed(site, (i, { atMs }) => i % 2 === 0 && atMs >= TRAPPED.fromMs && sale),
+    };
+  },
+};

@@ -2,8 +2,8 @@
 import type { Fault, Span } from '../harm/model/site.ts';
 import { STREAM_PATH, type WatchedHistory, type WatchedSite } from './model.ts';
 
-/** `status`: a backend's own response. `delay`: it responds late, or not at all. */
-export type Cause = 'status' | 'timeout' | 'delay' | 'connection';
+/** `status`: a backend's own response. `delay`: it responds late, or not at all. `own`: Roundel's response. */
+export type Cause = 'status' | 'own' | 'timeout' | 'delay' | 'connection';
 
 export interface InjectedFault extends Span {
   readonly pool: string;
@@ -44,6 +44,8 @@ export class Truth {
     const ofServer = (server: string) => ({ server, pool: this.#poolOfServer(server) });
     const ofPaths = site.visits.flatMap(({ target, atMs, resource }): InjectedFault[] => {
       const where = { pool: this.poolOfPath(target), path: pathOf(target) };
+      const own = site.ownErrors;
+      if (own && target.startsWith(own.prefix)) return [{ ...where, ...own, causes: ['own'] }];
       if (resource.exception) return [{ ...where, ...resource.exception, causes: ['status'] }];
       const when = { fromMs: atMs, untilMs: atMs + resource.workMs };
       return resource.workMs >= TIMES_OUT_MS ? [{ ...where, ...when, causes: ['timeout'] }] : [];
@@ -71,7 +73,8 @@ export class Truth {
             atMs: answer.atMs,
             pool: this.poolOfPath(target),
             path: pathOf(target),
-            isOfBackend: answer.server !== null,
+            isOfBackend:
+              answer.server !== null && !(site.ownErrors && target.startsWith(site.ownErrors.prefix)),
           }
         : [],
     );

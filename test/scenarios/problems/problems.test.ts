@@ -97,6 +97,11 @@ describe('every error of the status', () => {
       { faults: faultsOf(500, WHEN), ...cachedFor(2) },
       'high-error-ratio',
     ],
+    [
+      'url-down',
+      'a rare checkout fails',
+      { rate: 8, visit: (i) => i % 30 === 0 && failing('/checkout', WHEN) },
+    ],
     ['pool-down', 'both servers die', { faults: faultsOf('killed', WHEN) }, 'request-failed'],
     [
       'pool-down',

@@ -4,10 +4,11 @@
 import { diagnoseMiss, type MissSeen } from '../../../core/cache/storing/diagnose-miss.ts';
 import { unknownSessionsOf } from '../../../core/config/unknown-session.ts';
 import type { RequestLine } from '../../../core/control-plane/api/diagnostics.ts';
-import { fieldValue } from '../../../core/http/fields.ts';
+import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { redactPathsIn } from '../../../core/http/url/redact-url.ts';
 import { isAwaited } from '../../../core/monitoring/metrics/is-awaited.ts';
 import { START_USER_AGENT, urlNameOf } from '../../../core/monitoring/metrics/url-name.ts';
+import { isPage, recordOfResponse } from '../../../core/monitoring/metrics/url-record.ts';
 import { urlOf } from '../../../core/sharding/entry-key.ts';
 import type { Edge } from '../../isolate/edge.ts';
 import type { OriginResponse } from '../origin/origin-message.ts';
@@ -48,10 +49,12 @@ const isOfStart = (url: string, { ctx }: RequestState): boolean =>
   url.endsWith('/') && ctx !== null && fieldValue(ctx.received, 'user-agent') === START_USER_AGENT;
 
 export function causeOfStatus(
-  { attempts, cache }: RequestState,
+  { attempts, cache, wait }: RequestState,
   status: number,
 ): NonNullable<RequestLine['error']> {
-  if (attempts > 0) return { code: 'origin-error', detail: `The backend responded with status ${status}` };
+  // A request that has waited for another's fetch shares its response.
+  if (attempts > 0 || wait !== null)
+    return { code: 'origin-error', detail: `The backend responded with status ${status}` };
   if (cache === 'none')
     return { code: 'fixed-response', detail: `The route's fixed response has status ${status}` };
   return { code: 'cached-error', detail: `The cached response has status ${status}` };
@@ -90,8 +93,14 @@ export function recordOutgrown(ctx: RequestContext, reason: 'too-large' | 'no-me
   edge.telemetry.scheduleFlush(executionCtx);
 }
 
+/** Notes what a backend (`POOL/BACKEND`) has answered for the request's URL. A later batch takes it along. */
+export function recordAnswer(ctx: RequestContext, backend: string, response: OriginResponse): void {
+  const record = ctx.isAuthRequest ? null : recordOfResponse(ctx.method, response, backend);
+  if (record !== null) ctx.edge.telemetry.diagnostics.answer(ctx.route.id, urlNameIn(ctx), record);
+}
+
 /** Counts the outcome of a revalidation, unless the client's response shows it. A later batch takes it along. */
-export function recordRevalidation(ctx: RequestContext, isFailed: boolean): void {
+export function recordRevalidation(ctx: RequestContext, stored: Fields, isFailed: boolean): void {
   const {
     edge,
     route,
@@ -100,6 +109,8 @@ export function recordRevalidation(ctx: RequestContext, isFailed: boolean): void
   if (!isBackground && !isFailed) return;
   const url = redactedUrl(urlOf(ctx.keyedUrl.key), edge);
   edge.telemetry.diagnostics.revalidation(route.id, url, { at: edge.now(), isBackground, isFailed });
+  // The page may have been stored long ago, and only been confirmed with 304 since.
+  if (isFailed && isPage(stored)) edge.telemetry.diagnostics.answer(route.id, url, { workedAs: ['page'] });
 }
 
 /** A faster body is not recorded, which spares most requests the CPU time and another telemetry batch. */

@@ -14,6 +14,7 @@ import {
 export interface Reply {
   readonly status: number;
   readonly ttlSeconds: number | undefined;
+  readonly headers?: Resource['headers'];
   readonly workMs: number;
   readonly readyMs: number;
   /** The connection breaks at that time instead. */
@@ -49,9 +50,13 @@ export class Origin {
     const ofStranger = this.#strangersStatus(target, usual, cookies);
     const isShallow = ofStranger !== null || target === '/healthz';
     const faulty = this.#faultyStatus(server, target, isShallow, atMs);
-    const error = { workMs: TRIVIAL_MS, holdMs: (faulty && this.#faultAt(server, atMs)?.holdMs) ?? 0 };
+    const error = {
+      workMs: TRIVIAL_MS,
+      holdMs: (faulty && this.#faultAt(server, atMs)?.holdMs) ?? 0,
+      ...(usual.exception?.ttlSeconds && { ttlSeconds: usual.exception.ttlSeconds }),
+    };
     const status = faulty ?? ofStranger ?? statusAt(resource, atMs);
-    const { workMs, holdMs = 0, ttlSeconds }: Resource = status === 200 ? resource : error;
+    const { workMs, holdMs = 0, ttlSeconds, headers }: Resource = status === 200 ? resource : error;
     const freeAt = this.#freeAt.get(server) as number[];
     const firstFreeAt = Math.min(...freeAt);
     const doneMs = this.#endOf(server, Math.max(atMs, firstFreeAt), workMs);
@@ -59,7 +64,7 @@ export class Origin {
     const readyMs = this.#endOf(server, doneMs + holdMs, 0);
     const fault = this.#faultAt(server, readyMs);
     const isLost = fault?.effect === 'killed';
-    return { status, ttlSeconds, workMs, readyMs: isLost ? fault.fromMs : readyMs, isLost };
+    return { status, ttlSeconds, headers, workMs, readyMs: isLost ? fault.fromMs : readyMs, isLost };
   }
 
   #faultAt(server: string, atMs: number): Fault | undefined {

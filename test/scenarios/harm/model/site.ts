@@ -47,10 +47,12 @@ export interface Resource {
   readonly holdMs?: number;
   /** Without it, the response is private. */
   readonly ttlSeconds?: number;
+  /** They replace the usual ones of its 200 response, which is HTML. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** It must not arrive twice. */
   readonly isOnce?: boolean;
-  /** During this span, every server quickly responds with this status, which must not be stored. */
-  readonly exception?: Span & { readonly status: number };
+  /** During this span, every server quickly responds with this status, which only a TTL lets the cache store. */
+  readonly exception?: Span & { readonly status: number; readonly ttlSeconds?: number };
 }
 
 export interface Arrival {

@@ -74,7 +74,7 @@ function purposeOf({ method, headers }: Request): Fetch['purpose'] {
   return headers.get('user-agent')?.startsWith('roundel-retest') ? 'retest' : 'visit';
 }
 
-function responseOf({ status, ttlSeconds }: Reply, server: string): Response {
+function responseOf({ status, ttlSeconds, headers: own }: Reply, server: string): Response {
   const body = `A page of ${server}`;
   const uncacheable = status === 200 ? 'private, no-store' : 'no-store';
   const headers = {
@@ -84,6 +84,7 @@ function responseOf({ status, ttlSeconds }: Reply, server: string): Response {
     'content-length': `${body.length}`,
     ...(status === 302 && { location: '/soon' }),
     ...(status > 520 && { server: 'cloudflare' }),
+    ...own,
   };
   return new Response(body, { status, headers });
 }

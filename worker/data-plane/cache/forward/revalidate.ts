@@ -48,7 +48,7 @@ export async function revalidate(
   const isNotModified = isConditional && outcome.type === 'responded' && outcome.response.status === 304;
   if (!isNotModified) return serveStaleOnError(ctx, cached, stale, pool, outcome);
   outcome.done();
-  recordRevalidation(ctx, false);
+  recordRevalidation(ctx, stale.stored.fields, false);
   const revalidated = isFrom(outcome.pool) ? await applyNotModified(ctx, cached, stale, outcome) : null;
   if (revalidated !== null) return revalidated;
   discard(stale.body);
@@ -86,7 +86,7 @@ async function serveStaleOnError(
   const decision = actionOn(ctx, stale, failure);
   const body = decision === 'serve-stale' ? await openStale(ctx, stale, ON_ERROR) : null;
   const isFailed = outcome.type === 'failed' || outcome.response.status >= 500;
-  if (body !== null || ctx.state.isBackground) recordRevalidation(ctx, isFailed);
+  if (body !== null || ctx.state.isBackground) recordRevalidation(ctx, stale.stored.fields, isFailed);
   if (body !== null) {
     releaseLease(ctx, cached, pool.name);
     if (outcome.type === 'responded') {

@@ -619,6 +619,14 @@ it.each([
 });
 
 describe('a backend that answers with 404', () => {
+  const lacking = (...missingPages: { servedBy: string[]; missingAt: string[] }[]) => ({
+    recorded: { open: [], changes: [], runs: [], history: [], missingPages },
+  });
+  const OF_PEER = lacking(
+    { servedBy: ['web/c'], missingAt: ['web/a'] },
+    { servedBy: ['web/c'], missingAt: ['web/b'] },
+  );
+
   /** Each row is ten seconds, the oldest first, with the 404s among 20 requests to each backend. */
   function named(rows: readonly number[][], change: Partial<StatusInputs> = {}): string[] {
     const traffic = (notFoundAttempts: number) => ({
@@ -633,7 +641,9 @@ describe('a backend that answers with 404', () => {
       backends: { web: Object.fromEntries(row.map((count, j) => ['abc'[j], traffic(count)])) },
     }));
     const stats = known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, tens });
-    return status({ stats, ...change }).problems.map(({ severity, subject }) => `${severity} ${subject}`);
+    return status({ stats, ...OF_PEER, ...change }).problems.map(
+      ({ severity, subject }) => `${severity} ${subject}`,
+    );
   }
   const well = [1, 1, 1];
   const emptied = [20, 1, 1];
@@ -657,7 +667,23 @@ describe('a backend that answers with 404', () => {
       backends: { web: { a: { ...b, attempts: responses + 2, notFoundAttempts: 10 }, b } },
     };
     const stats = known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, tens: [idle, busy] });
-    expect(status({ stats }).problems).toMatchObject(problems);
+    expect(status({ stats, ...OF_PEER }).problems).toMatchObject(problems);
+  });
+
+  it.each([
+    ['no backend has served the pages', lacking()],
+    ['only another pool has', lacking({ servedBy: ['api/b'], missingAt: ['web/a'] })],
+    ['the page is gone at a peer too', lacking({ servedBy: ['web/b'], missingAt: ['web/a', 'web/b'] })],
+  ])('is not named if %s', (_, evidence) => {
+    expect(named([well, emptied], evidence)).toEqual([]);
+  });
+
+  it('is named for two pages of its own where hashing gives no peer the same ones', () => {
+    const pools = poolsOf({ ...document, pools: { web: { backends, strategy: { type: 'rendezvous' } } } });
+    const [rows, own] = [[well, ...Array(6).fill(emptied)], { servedBy: ['web/a'], missingAt: ['web/a'] }];
+    expect(named(rows, { pools, ...lacking(own, own) })).toEqual(['warning web/a']);
+    expect(named(rows, { pools, ...lacking(own) })).toEqual([]);
+    expect(named(rows, lacking(own, own))).toEqual([]);
   });
 
   it.each([0.5, 0.7, 0.9, 1])('is not named if a share of %d of all requests gets 404', (ratio) => {

@@ -1,7 +1,7 @@
 // Which failures the status names as the cause of an outage. test/scenarios/alerts has whole sites.
 import { expect, it } from 'vitest';
 import type { FailureRun } from '../../../../../core/monitoring/problems/failure-runs.ts';
-import { largestGroup, mainCauseOf } from '../../../../../core/monitoring/status/main-cause.ts';
+import { largestGroup, mainCauseOf, ownCauseIn } from '../../../../../core/monitoring/status/main-cause.ts';
 import type { StatusInputs } from '../../../../../core/monitoring/status/status-inputs.ts';
 
 const NOW = 1_000_000;
@@ -52,8 +52,26 @@ it('only the last minute of the outage counts, and only the URL that is named', 
   expect(causeOf([right], [], null, { ...OUTAGE, since: NOW - 1_000 })).toBeNull();
 });
 
-it.each(['origin-error', 'cached-error', 'fixed-response'])('%s is a response, and no cause', (code) => {
-  expect(causeOf([failure('500', { code }), failure('500', { code }), failure('refuses')])).toBeNull();
+it("the backends' own responses are no cause, but those of a route or the cache are", () => {
+  const of = (code: string) =>
+    causeOf([failure('500', { code }), failure('500', { code }), failure('refuses')]);
+  expect(['origin-error', 'fixed-response', 'cached-error'].map(of)).toEqual([
+    null,
+    { detail: expect.stringContaining('route shop'), event: null, source: 'route' },
+    { detail: expect.stringContaining('cache'), event: null, source: 'cache' },
+  ]);
+});
+
+it("a pool's errors are its backends', unless most are Roundel's own", () => {
+  const of = (code: string, pool = 'web') => {
+    const inputs = { recorded: { context: { failures: [failure('the queue is full', { code, pool })] } } };
+    return ownCauseIn({ ...OUTAGE, scope: 'origin', subject: 'web' }, inputs as unknown as StatusInputs);
+  };
+  expect([of('overloaded'), of('overloaded', 'api'), of('origin-error')]).toEqual([
+    'the queue is full',
+    null,
+    null,
+  ]);
 });
 
 it('the cause comes with an event of its route and code', () => {
