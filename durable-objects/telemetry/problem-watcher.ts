@@ -10,6 +10,7 @@ import {
   newAlertState,
   parseAlertState,
 } from '../../core/monitoring/alerts/alert-tracker.ts';
+import { openProblemsOf } from '../../core/monitoring/alerts/open-problems.ts';
 import { receiversOf } from '../../core/monitoring/alerts/receiver.ts';
 import { siteNameOf } from '../../core/monitoring/alerts/site-name.ts';
 import { isStillDown } from '../../core/monitoring/alerts/still-down.ts';
@@ -26,7 +27,11 @@ import {
 import { type FailureContext, needsContext } from '../../core/monitoring/problems/failure-context.ts';
 import type { FailureRun } from '../../core/monitoring/problems/failure-runs.ts';
 import { historyOf, isPast, isRecorded } from '../../core/monitoring/problems/history.ts';
-import { isFoundByCheck, type ProblemRecord } from '../../core/monitoring/problems/problem.ts';
+import {
+  isFoundByCheck,
+  type OpenProblem,
+  type ProblemRecord,
+} from '../../core/monitoring/problems/problem.ts';
 import type { Recorded } from '../../core/monitoring/status/status-inputs.ts';
 import { hashKey } from '../../core/ring/key-hash.ts';
 import { isFuture } from '../../core/support/time/clock-steps.ts';
@@ -97,6 +102,10 @@ export class ProblemWatcher {
 
   get droppedAlerts(): number {
     return this.#tracker.state.dropped ?? 0;
+  }
+
+  get openProblems(): OpenProblem[] {
+    return openProblemsOf(this.#tracker.state);
   }
 
   recorded(nowMs: number): Recorded {

@@ -31,7 +31,7 @@ export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: numbe
   const isDiscord = formatOf(receiver) === 'discord';
   const customHeaders = Object.entries(receiver.headers).map(([name, value]) => [name.toLowerCase(), value]);
   return {
-    url: isDiscord ? withWait(receiver.url) : receiver.url,
+    url: deliveryUrlOf(receiver),
     textToSign: `${seconds}.${body}`,
     init: (mac) => ({
       method: 'POST',
@@ -46,6 +46,20 @@ export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: numbe
       body,
     }),
   };
+}
+
+/**
+ * Discord hands out URLs without an API version. They get version 6, whose `Retry-After` is in milliseconds, and only
+ * version 8 and later use seconds. Its endpoint for Slack's format has the same versions.
+ */
+const OLD_DISCORD_API = /^(https?:\/\/[^/?#]+\/api)(?:\/v[67])?(?=\/webhooks\/)/i;
+
+function deliveryUrlOf(receiver: ResolvedReceiver): string {
+  const { url } = receiver;
+  const format = formatOf(receiver);
+  const current = url.replace(OLD_DISCORD_API, '$1/v10');
+  if (format === 'discord') return withWait(current);
+  return format === 'slack' && /\/webhooks\/\d+\/[^/?#]+\/slack\b/.test(url) ? current : url;
 }
 
 /** Without `wait`, Discord reports success for a message that it has not saved. */

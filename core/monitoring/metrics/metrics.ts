@@ -6,7 +6,9 @@ import type { ShardJobStatus } from '../../control-plane/api/shard-job.ts';
 import type { BackupStatus, ClusterStatus } from '../../control-plane/api/status.ts';
 import type { EventType } from '../../events/event.ts';
 import { isInRotation } from '../../http/origins/in-rotation.ts';
-import type { Incidents } from '../status/status-inputs.ts';
+import { isSame, type OpenProblem, severityOf } from '../problems/problem.ts';
+import { isFullDisk } from '../status/incidents.ts';
+import type { Incident, Incidents } from '../status/status-inputs.ts';
 import { ConfiguredNames, OTHER } from './configured-names.ts';
 import { BOUNDS_SECONDS } from './duration-buckets.ts';
 import { Exposition, type HistogramSample, type Labels, type Sample } from './exposition.ts';
@@ -23,7 +25,8 @@ export interface MetricsInputs {
   readonly shards: readonly ShardMetrics[];
   /** Null if no job runs; absent if the Directory does not reply. */
   readonly job?: Pick<ShardJobStatus, 'copiedBytes' | 'totalBytes' | 'waitsFor'> | null | undefined;
-  readonly isDiskFull: boolean;
+  /** The active ones, including those that this edge holds because Telemetry has not stored them. */
+  readonly incidents: readonly Incident[];
   /** Absent unless `backup` is configured; null if its driver does not reply. */
   readonly backup?: BackupStatus | null | undefined;
   readonly cluster?: ClusterStatus | undefined;
@@ -53,6 +56,7 @@ export interface TelemetryCounts {
   readonly inFlight: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly passiveHealth?: readonly (readonly [string, PassiveHealth])[];
   readonly alertsDropped?: number;
+  readonly problems?: readonly OpenProblem[];
 }
 
 export interface ShardMetrics {
@@ -73,6 +77,7 @@ export function metricsText(inputs: MetricsInputs): string {
   addBackends(text, inputs);
   addShards(text, inputs.shards);
   addJob(text, inputs.job);
+  addProblems(text, inputs);
   addIncidents(text, inputs);
   addBackup(text, inputs.backup);
   if (inputs.cluster) addCluster(text, inputs.cluster);
@@ -81,10 +86,35 @@ export function metricsText(inputs: MetricsInputs): string {
 }
 
 /** Returns the few metrics that an edge can report if it started on a full disk and could not read a configuration. */
-export function fullDiskMetricsText(): string {
+export function fullDiskMetricsText(incidents: readonly Incident[]): string {
   const text = new Exposition();
-  addIncidents(text, { counted: null, isDiskFull: true });
+  addProblems(text, { counted: null, incidents });
+  addIncidents(text, { counted: null, incidents });
   return text.text();
+}
+
+function addProblems(
+  text: Exposition,
+  { counted, incidents }: Pick<MetricsInputs, 'counted' | 'incidents'>,
+): void {
+  const recorded = counted?.problems ?? [];
+  // The edge alerts of these by itself. Their ids are negative.
+  const unstored = incidents
+    .filter(({ event }) => event.id < 0 && !recorded.some((one) => isSame(one, event)))
+    .map(
+      ({ event: { type, subject } }): OpenProblem => ({
+        type,
+        subject,
+        severity: severityOf(type),
+        pool: '',
+      }),
+    );
+  text.add(
+    'roundel_problem',
+    'gauge',
+    '1 for each problem that has lasted long enough for an alert, until it is resolved.',
+    [...recorded, ...unstored].map((labels) => [{ ...labels }, 1]),
+  );
 }
 
 const INCIDENT_COUNTERS = [
@@ -107,13 +137,13 @@ const INCIDENT_COUNTERS = [
 /** The counters have no labels and start at 0, because `increase()` misses the first sample of a new series. */
 function addIncidents(
   text: Exposition,
-  { counted, isDiskFull }: Pick<MetricsInputs, 'counted' | 'isDiskFull'>,
+  { counted, incidents }: Pick<MetricsInputs, 'counted' | 'incidents'>,
 ): void {
   text.add(
     'roundel_disk_full',
     'gauge',
     '1: the disk of the state directory or the access log is full, or keys are refused for lack of space.',
-    [[{}, Number(isDiskFull)]],
+    [[{}, Number(incidents.some(isFullDisk))]],
   );
   text.add(
     'roundel_telemetry_up',

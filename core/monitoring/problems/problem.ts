@@ -61,6 +61,15 @@ export interface ProblemRecord extends Finding {
   readonly deliveredTo?: readonly string[];
 }
 
+/** The labels of a problem in the metrics. */
+export interface OpenProblem {
+  readonly type: string;
+  readonly subject: string;
+  readonly severity: 'warning' | 'error';
+  /** Empty unless the problem is that of one pool. */
+  readonly pool: string;
+}
+
 /** A problem that only an event's repetition shows has ended when the event stays away for this long. */
 export const REPEAT_MS = 60_000;
 

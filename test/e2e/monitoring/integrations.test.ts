@@ -63,7 +63,7 @@ const check = (expr: string, samples: Record<string, number>) => ({
 });
 const errorsOf = (input: object[], checks: object[]) =>
   ruleTestErrors([{ interval: '1m', input_series: input, promql_expr_test: checks }]);
-const FIRING = 'count by (alertname, pool, backend) (ALERTS{alertstate="firing"})';
+const FIRING = 'count by (alertname) (ALERTS{alertstate="firing"})';
 
 describe('the Prometheus examples', needs('promtool'), () => {
   const { panels } = JSON.parse(
@@ -103,7 +103,7 @@ describe('the Prometheus examples', needs('promtool'), () => {
     expect(errorsOf([], [...queries.map(({ expr }) => check(expr, {})), missing])).toBe('');
   });
 
-  it('catch dead backends without `health`, also if another isolate met them', async () => {
+  it('show dead backends without `health`, also if another isolate met them', async () => {
     const before = await product.api.metrics();
     await Promise.all([get('/half', 5, 1), get('/alone', 5, 1)]);
     const after = await waitUntil(async () => {
@@ -111,16 +111,10 @@ describe('the Prometheus examples', needs('promtool'), () => {
       const scrape = await product.api.metrics();
       return scrape.match(/^roundel_backend_up.* 0$/gm)?.length === 2 ? scrape : null;
     });
-    const firing = check(FIRING, {
-      '{alertname="RoundelBackendDown",pool="half",backend="dead"}': 1,
-      '{alertname="RoundelBackendDown",pool="alone",backend="dead"}': 1,
-      '{alertname="RoundelPoolDown",pool="alone"}': 1,
-      '{alertname="RoundelRequestsFail"}': 1,
-    });
     const shown = queries
       .filter(({ title }) => /^(Error ratio|Backends down|Failed requests)/.test(title))
       .map(({ expr }) => check(`sum(${expr}) > bool 0`, { '{}': 1 }));
-    expect([shown.length, errorsOf(seriesBetween(before, after), [firing, ...shown])]).toEqual([3, '']);
+    expect([shown.length, errorsOf(seriesBetween(before, after), shown)]).toEqual([3, '']);
   });
 });
 
@@ -217,5 +211,18 @@ describe('alert webhooks', () => {
       what: 'every service shows the alert',
     });
     expect([services.violations, services.throttle.size]).toEqual([[], 0]);
+  });
+
+  it('have nothing that the example rules of Prometheus miss', needs('promtool'), async () => {
+    await configure(['request-failed']);
+    await get('/alone', 1);
+    const scrape = await waitUntil(async () => {
+      const text = await product.api.metrics();
+      return text.includes('roundel_problem{type="request-failed",subject="alone"') ? text : null;
+    });
+    const firing = 'count by (alertname) (ALERTS{alertstate="firing",type="request-failed",subject="alone"})';
+    expect(
+      errorsOf(seriesBetween(scrape, scrape), [check(firing, { '{alertname="RoundelProblem"}': 1 })]),
+    ).toBe('');
   });
 });

@@ -175,6 +175,8 @@ describe('metrics', () => {
     await expect(fetch(`${product.url}/web/broken`).then((response) => response.text())).rejects.toThrow();
     const text = await metrics();
     const names = new Set([...text.matchAll(/^# TYPE (\w+) (\w+)$/gm)].map(([, name = '']) => name));
+    // It has no series without a problem. integrations.test.ts has one.
+    names.add('roundel_problem');
     for (const file of ['alerts.yml', 'grafana.json']) {
       const example = readFileSync(join(repository, 'docs/examples/monitoring', file), 'utf8');
       const queried = [...example.matchAll(/\broundel_[a-z_]+/g)].map(([name]) =>

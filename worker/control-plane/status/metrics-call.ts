@@ -38,8 +38,9 @@ export const METRICS_CALL: Operation = operation({
   async handle(call) {
     const { edge } = call;
     const { held } = hostStateOf(edge);
-    if (edge.snapshots.peek() === null && held.mergeWith(null, edge.now()).active.some(isFullDisk)) {
-      return new Response(fullDiskMetricsText(), { headers: HEADERS });
+    const own = held.mergeWith(null, edge.now()).active;
+    if (edge.snapshots.peek() === null && own.some(isFullDisk)) {
+      return new Response(fullDiskMetricsText(own), { headers: HEADERS });
     }
     const snapshot = await snapshotOf(call);
     const { backup: settings } = snapshot.config;
@@ -57,7 +58,7 @@ export const METRICS_CALL: Operation = operation({
     const text = metricsText({
       version: VERSION,
       counted,
-      isDiskFull: active.some(isFullDisk),
+      incidents: active,
       nowMs,
       config: { ...snapshot.config, version: snapshot.version },
       probedHealthOf: (pool, backend) => healthStatusOf(snapshot, pool, backend),

@@ -124,6 +124,16 @@ it.each([
 });
 
 it.each([
+  ['https://discord.com/api/webhooks/1/t', 'https://discord.com/api/v10/webhooks/1/t?wait=true'],
+  ['https://discordapp.com/api/v6/webhooks/1/t', 'https://discordapp.com/api/v10/webhooks/1/t?wait=true'],
+  ['https://discord.com/api/v9/webhooks/1/t', 'https://discord.com/api/v9/webhooks/1/t?wait=true'],
+  ['https://discord.com/api/webhooks/1/t/slack', 'https://discord.com/api/v10/webhooks/1/t/slack'],
+  ['https://own.test/api/webhooks/1/t', 'https://own.test/api/webhooks/1/t'],
+])("uses a version of Discord's API whose Retry-After is in seconds: %s", (url, sent) => {
+  expect(webhookOf(receiver({ url }), alert(), 0).url).toBe(sent);
+});
+
+it.each([
   ['pagerduty', 202, '', { isDelivered: true }],
   ['pagerduty', 400, '', { isDelivered: false, isPermanent: true }],
   ['pagerduty', 500, '', { isDelivered: false, isPermanent: false }],

@@ -2,6 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseConfig } from '../../../../core/config/validate/parse-config.ts';
 import { evictionEvent } from '../../../../core/events/evictions.ts';
+import { AlertTracker, newAlertState } from '../../../../core/monitoring/alerts/alert-tracker.ts';
+import { openProblemsOf } from '../../../../core/monitoring/alerts/open-problems.ts';
 import { addSample, emptyBuckets } from '../../../../core/monitoring/metrics/duration-buckets.ts';
 import { Exposition } from '../../../../core/monitoring/metrics/exposition.ts';
 import {
@@ -9,7 +11,7 @@ import {
   metricsText,
   type TelemetryCounts,
 } from '../../../../core/monitoring/metrics/metrics.ts';
-import { NO_INCIDENTS, withEvent } from '../../../../core/monitoring/status/incidents.ts';
+import { activeIncidents, NO_INCIDENTS, withEvent } from '../../../../core/monitoring/status/incidents.ts';
 
 describe('the text format', () => {
   it('keeps what users named as text, and names every series once', () => {
@@ -55,7 +57,7 @@ describe('the metrics', () => {
     const lines = metricsText({
       version: '1',
       nowMs: 0,
-      isDiskFull: false,
+      incidents: [],
       counted: { requests: [], measures: [], shardWork, inFlight: {}, ...counted },
       config: { ...parsed.config, version: 1 },
       probedHealthOf: () => null,
@@ -67,6 +69,29 @@ describe('the metrics', () => {
         line.startsWith(`roundel_${name}`) ? line.slice(`roundel_${name}`.length) : [],
       );
   }
+
+  const problemsIn = (lines: (name: string) => string[]) => lines('problem');
+
+  it('have a problem from its alert until its end is sent, without any webhook', () => {
+    const tracker = new AlertTracker(newAlertState());
+    const at = (nowMs: number) => {
+      tracker.announce(nowMs);
+      return problemsIn(linesOf(WEB, { problems: openProblemsOf(tracker.state) }));
+    };
+    const open = ['{type="backend-unhealthy",subject="web/a",severity="error",pool="web"} 1'];
+    tracker.record({ at: 0, type: 'backend-unhealthy', subject: 'web/a', detail: { reason: 'refused' } });
+    expect([at(10_000), at(30_000)]).toEqual([[], open]);
+    tracker.record({ at: 31_000, type: 'backend-healthy', subject: 'web/a', detail: {} });
+    expect([at(45_000), at(60_000)]).toEqual([open, []]);
+  });
+
+  it('have the problems that only the edge knows, because Telemetry is down', () => {
+    const event = { id: -1, at: 0, type: 'bucket-unreachable', subject: 'bucket', detail: {} };
+    const incidents = activeIncidents(withEvent(NO_INCIDENTS, event, 0), 0);
+    expect(problemsIn(linesOf(WEB, {}, { counted: null, incidents }))).toEqual([
+      '{type="bucket-unreachable",subject="bucket",severity="error",pool=""} 1',
+    ]);
+  });
 
   it('have every backend and replica of the largest configuration', { tags: 'slow' }, () => {
     const pools = Object.fromEntries(many(7).map((name) => [name, { backends: backends(many(4_990)) }]));
