@@ -6,6 +6,7 @@ import { probeStatusOf } from '../../core/control-plane/discovery/discovered-bac
 import { isInRotation } from '../../core/http/origins/in-rotation.ts';
 import { availability } from '../../core/load-balancing/backend/availability.ts';
 import { NEW_RECORD } from '../../core/load-balancing/backend/record.ts';
+import type { Trial } from '../../core/load-balancing/health/trial.ts';
 import { PollBudget, type PollCredit } from '../../core/load-balancing/shared/poll-budget.ts';
 import type {
   BackendAdvice,
@@ -82,17 +83,21 @@ export class BackendReports {
       [...(current?.attempts ?? []), ...(current?.latencies ?? [])].map(({ pool }) => pool),
     );
     const watched: string[] = [];
+    const trials = new Map<string, Trial>();
     const latencies = new Map<string, PoolLatencies>();
     for (const name of new Set([...this.#pools.keys(), ...reported])) {
       const record = this.#update(name, reported.has(name) ? current : undefined, continent, nowMs);
       const backends = record.outliers.watched(nowMs);
       watched.push(...(backends === 'all' ? [name] : backends.map((backend) => `${name}/${backend}`)));
+      const outlier = this.#definitionOf(name)?.outlier;
+      for (const [backend, trial] of outlier ? record.outliers.trials(outlier, nowMs) : [])
+        trials.set(`${name}/${backend}`, trial);
       const known = latenciesFor(record.latencies, continent, nowMs);
       if (known !== null) latencies.set(name, this.#budget.isAmple ? known : { ...known, unmeasured: [] });
       else if (backends.length === 0) this.#delete(name);
     }
     if (this.#pools.size === 0 && extraPolls === undefined) return undefined;
-    return { watched, latencies, ...(extraPolls && { extraPolls }) };
+    return { watched, trials, latencies, ...(extraPolls && { extraPolls }) };
   }
 
   #update(

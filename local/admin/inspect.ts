@@ -13,7 +13,7 @@ import {
 import { JOB_TITLES, jobProgress } from '../../core/monitoring/status/job-sentences.ts';
 import { type CliInvocation, statusText } from '../../core/monitoring/status/status-text.ts';
 import { counted, plain, safeJson } from '../../core/support/text/plain-text.ts';
-import { ejectionInWords } from '../../core/support/text/sentences.ts';
+import { ejectionInWords, trialInWords } from '../../core/support/text/sentences.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
 import type { Connection, Warn } from './connection.ts';
 import { explainedNotCached, notCachedParts } from './not-cached-text.ts';
@@ -194,6 +194,8 @@ export function explanationText(explained: Explained): string {
       !(last && isEdgeResponse(last)) &&
       `cache    ${[...new Set([cache.decision, cache.reason])].map(plain).join(': ')}`,
     pool !== null && `pool     ${plain(pool)}\nbackend  ${chosen === null ? 'none' : plain(chosen)}`,
+    explained.trial !== undefined &&
+      `trial    ${plain(explained.trial.backend)}: ${trialInWords(explained.trial)}`,
     timeouts.length > 0 && `timeouts ${timeouts.join(', ')}`,
   ].filter((line) => line !== false);
   const backends = candidates.map(({ backend, accepted, reason, isDiscovered, availability }) => {

@@ -25,20 +25,18 @@ async function start() {
     await evictDurableObject(directoryStub(name));
   };
   const fail = async (version = current) => {
-    for (let n = 0; n < 8; n++) {
+    for (let n = 0; n < 5; n++) {
       const keys = {
         path: n,
-        section: n,
         endpoint: 10 + n,
         request: 20 + n,
         client: 30 + n,
         pin: null,
-        isSafe: true,
-        isOwnError: true,
+        isOwnError: false,
         dataCenter: `DC${n}`,
       };
       await poll(
-        { isolate: n, attempts: [{ pool: 'web', backend: 'a', outcome: 'server-error', keys, ageMs: 0 }] },
+        { isolate: n, attempts: [{ pool: 'web', backend: 'a', outcome: 'gateway-error', keys, ageMs: 0 }] },
         version,
       );
     }
@@ -59,7 +57,7 @@ it('publishes an ejection with the health, for reports about the current configu
   await fail();
   expect(await read()).toMatchObject({
     healthEpoch: before.healthEpoch + 1,
-    ejections: { 'web/a': { evidence: { failures: 8, clients: 8, urls: 8, isolates: 8, dataCenters: 8 } } },
+    ejections: { 'web/a': { evidence: { failures: 5, clients: 5, urls: 5, isolates: 5, dataCenters: 5 } } },
     advice: { watched: ['web/a'] },
   });
 });

@@ -140,8 +140,13 @@ describe.each(Object.entries(COPIES))('with %s copies of env', (kind, copy) => {
   it('an ejected backend stays ejected', async () => {
     stopClock();
     const requests = scriptOrigins({ ...ORIGINS, 'broken.example': () => new Response('', { status: 502 }) });
-    await inTurn(10, (index) => send(copy(), `failing-${kind}.test/page${index}`));
-    expect(requests.filter(({ url }) => url.includes('broken'))).toHaveLength(5);
+    const failuresAfter = async (count: number) => {
+      await inTurn(count, (index) => send(copy(), `failing-${kind}.test/page${index}`));
+      return requests.filter(({ url }) => url.includes('broken')).length;
+    };
+    const untilEjection = await failuresAfter(30);
+    expect(untilEjection).toBeGreaterThanOrEqual(5);
+    expect(await failuresAfter(10)).toBe(untilEjection);
   });
 
   it('guessing passwords is throttled', async () => {

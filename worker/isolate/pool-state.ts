@@ -89,7 +89,6 @@ export function redefinePoolState(
     slowStart: slowStartParameters,
     retryBudget: budget,
     fallbackPool,
-    health,
     circuitBreaker,
   }: Pool,
   nowMs: number,
@@ -103,10 +102,7 @@ export function redefinePoolState(
   const same = backends
     .filter((backend) => isSameServer(before.get(backend.id), backend))
     .map(({ id }) => id);
-  outliers.reconfigure(outlier, same, eligible, {
-    hasFallback: fallbackPool !== undefined,
-    hasProbes: health !== undefined,
-  });
+  outliers.reconfigure(outlier, same, eligible, { hasFallback: fallbackPool !== undefined });
   for (const known of [suspicions, symptoms]) known.keepOnly(same);
   records.keepOnly(all.filter((id) => before.has(id)));
   for (const backend of backends)

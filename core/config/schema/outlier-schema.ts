@@ -13,23 +13,27 @@ const inARow = integer(0, 1_000_000);
 export const outlierSchema = z.strictObject({
   consecutiveGatewayErrors: inARow
     .default(5)
-    .describe('Eject a backend after this many consecutive timeouts or statuses 502, 503 or 504. 0 = off.'),
+    .describe(
+      'Eject a backend after this many consecutive timeouts or statuses 502, 503 or 504, if it is down or a peer does better. 0 = off.',
+    ),
   consecutiveLocalErrors: inARow
     .default(5)
     .describe(
-      'Eject a backend after this many consecutive connection failures or invalid HTTP responses. 0 = off.',
+      'Eject a backend after this many consecutive connection failures or invalid HTTP responses, if it is down or a peer does better. 0 = off.',
     ),
   failureRatio: decimal(0, 1)
     .default(0.85)
-    .describe('Eject a backend if at least this fraction of its requests in an interval fails. 0 = off.'),
+    .describe(
+      'Eject a backend if at least this fraction of its requests in an interval fails, and it is down or a peer does better. 0 = off.',
+    ),
   deviation: decimal(0, 10)
     .default(1.9)
     .describe(
-      'Eject a backend whose success rate is this many standard deviations below the average of the pool. Needs 5 backends with `minRequests`. 0 = backends are never compared with their peers.',
+      '0 = backends are never put on trial or compared with their peers, and the thresholds eject them without that. All other values have the same effect.',
     ),
   minRequests: integer(1, 1_000_000)
     .default(100)
-    .describe('Minimum requests to a backend in an interval for `failureRatio` and `deviation` to apply.'),
+    .describe('Minimum requests to a backend in an interval for `failureRatio` to apply.'),
   intervalMs: integer(50, 3_600_000).default(10_000).describe('Length of an interval in milliseconds.'),
   baseEjectionMs: integer(1, EJECTION_MS_MAX)
     .default(30_000)

@@ -54,8 +54,8 @@ export function warnAboutFailureHandling(pool: Pool, given: unknown, path: Path,
       'lets stalled responses use up `maxInFlight`, even after their clients have left',
     );
   }
-  if (isGiven('outlier', 'deviation') && outlier.deviation > 0 && countMax < 5) {
-    warnNoEffect(['outlier', 'deviation'], 'it needs at least 5 backends');
+  if (isGiven('outlier', 'deviation') && outlier.deviation > 0) {
+    warnNoEffect(['outlier', 'deviation'], 'only 0 matters, which turns trials and comparisons off');
   }
   const unlimited = backends.findIndex(({ refuses }) => !refuses);
   if (unlimited !== -1 && !isGiven('refusals', 'statuses')) {

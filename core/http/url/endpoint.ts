@@ -14,26 +14,3 @@ export function endpointOf(url: string): string {
   const grouped = path.replace(TOKEN, (token) => (ID.test(token) ? '{id}' : token));
   return url.slice(0, start) + grouped + url.slice(start + path.length);
 }
-
-/** The part of a site that a path belongs to: its first segment, or the extension of a file at the root. O(length). */
-export function sectionOf(path: string): string {
-  const end = path.indexOf('/', 1);
-  return end > 0 ? path.slice(0, end) : path.slice(Math.max(0, path.lastIndexOf('.')));
-}
-
-/** Enough for a folder below a prefix such as /en/api/v1. */
-const SECTIONS_MAX = 5;
-
-/**
- * A path's section, followed by the sections that it would have without each of its leading folders. For
- * /api/promo/tea.jpg, they are /api, /api/promo and /api/promo.jpg. O(length).
- */
-export function nestedSectionsOf(path: string): string[] {
-  const sections: string[] = [];
-  let start = 0;
-  do {
-    sections.push(path.slice(0, start) + sectionOf(path.slice(start)));
-    start = path.indexOf('/', start + 1);
-  } while (start > 0 && start < path.length - 1 && sections.length < SECTIONS_MAX);
-  return sections;
-}

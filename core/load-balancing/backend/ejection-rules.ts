@@ -3,7 +3,6 @@
 
 /** The cause that each rule reports. Several rules share one, and programs rely on its values. */
 export const CAUSE_OF_RULE = {
-  'success-rate': 'success-rate',
   'consecutive-local-errors': 'consecutive-local-errors',
   'consecutive-gateway-errors': 'consecutive-gateway-errors',
   'failure-ratio': 'failure-ratio',

@@ -1,10 +1,8 @@
 // The latest attempts of a pool, as evidence for an ejection (judge-backend.ts). They are plain data with hashes in place
 // of URLs and clients, so they can be collected from several isolates.
-import { isSafe } from '../../http/methods.ts';
 import { endpointOf } from '../../http/url/endpoint.ts';
 import type { Target } from '../../http/url/target.ts';
 import { hashKey } from '../../ring/key-hash.ts';
-import { type Place, placeOf } from './site-parts.ts';
 
 export interface Requested {
   readonly method: string;
@@ -14,7 +12,7 @@ export interface Requested {
   readonly pin: string;
 }
 
-export interface AttemptKeys extends Place {
+export interface AttemptKeys {
   /** The path without its ids, so that varying those adds no evidence. */
   readonly path: number;
   /** The method, that path and the names in the query. */
@@ -23,44 +21,41 @@ export interface AttemptKeys extends Place {
   readonly request: number;
   readonly client: number;
   readonly pin: number | null;
-  readonly isSafe: boolean;
 }
 
-export interface LoggedAttempt {
+/** How an attempt has taken part in a trial (trial.ts). */
+export interface TrialPart {
+  /** The backend on trial. The attempt was made there, or on a peer. */
+  readonly trialOf?: string | undefined;
+  /** A peer has responded with a redirect or a 4xx, as it does if it does not know the session. That proves nothing. */
+  readonly isMoot?: boolean | undefined;
+}
+
+export interface LoggedAttempt extends TrialPart {
   readonly backend: string;
   readonly result: 'served' | 'failed';
   /** Epoch ms. */
   readonly at: number;
-  /** Null for most successes long after the last failure, which saves a working pool the hashing. */
+  /** Null for successes long after the last failure, which saves a working pool the hashing. */
   readonly keys: AttemptKeys | null;
 }
 
-/** The endpoints of the pool's latest successes, and its first clients and pins. No flood of failures displaces them. */
-export type Served = Readonly<Record<'endpoint' | 'client' | 'pin', readonly number[]>>;
-
-/** Failures on this many paths are the backend's. */
-export const MANY_PATHS = 5;
 /** This many attempts get keys after a failure, and at the start. */
-export const NEAR = 32;
-/** Of the others, every nth gets keys. It is a prime, so that it does not keep step with a rotation. */
-const SAMPLE_EVERY = 17;
+const NEAR = 32;
 const ENTRIES_MIN = 512;
 const ENTRIES_PER_BACKEND = 16;
+
+export const NO_TRIAL: TrialPart = {};
 
 export const isSuccess = ({ result }: LoggedAttempt): boolean => result === 'served';
 
 export class AttemptLog {
   #entries: LoggedAttempt[] = [];
-  readonly #served: Record<keyof Served, number[]> = { endpoint: [], client: [], pin: [] };
   #sinceFailure = 0;
 
   /** The oldest first. */
   get attempts(): readonly LoggedAttempt[] {
     return this.#entries;
-  }
-
-  get served(): Served {
-    return this.#served;
   }
 
   /** O(1), amortized. */
@@ -70,13 +65,13 @@ export class AttemptLog {
     at: number,
     describe: () => Requested,
     backends: number,
+    { trialOf, isMoot }: TrialPart = NO_TRIAL,
   ): void {
     const since = result === 'failed' ? 0 : this.#sinceFailure + 1;
     this.#sinceFailure = since;
-    const keys = since < NEAR || since % SAMPLE_EVERY === 0 ? keysOf(describe()) : null;
-    if (keys !== null && since > 0) this.#addServed(keys);
+    const keys = since < NEAR || trialOf !== undefined ? keysOf(describe()) : null;
     const max = Math.max(ENTRIES_MIN, ENTRIES_PER_BACKEND * backends);
-    if (this.#entries.push({ backend, result, at, keys }) <= max) return;
+    if (this.#entries.push({ backend, result, at, keys, trialOf, isMoot }) <= max) return;
     // A canary with a low weight would never have enough failures in the log, so they stay while it serves nothing.
     const serving = new Set(this.#entries.filter(isSuccess).map((one) => one.backend));
     const kept = this.#entries.splice(0, max / 4).filter((one) => !serving.has(one.backend));
@@ -85,15 +80,9 @@ export class AttemptLog {
 
   /** O(log). */
   forget(isMeant: (backend: string) => boolean): void {
-    this.#entries = this.#entries.filter(({ backend }) => !isMeant(backend));
-  }
-
-  #addServed(keys: AttemptKeys): void {
-    if (this.#served.endpoint.push(keys.endpoint) > NEAR) this.#served.endpoint.shift();
-    for (const name of ['client', 'pin'] as const) {
-      const [known, value] = [this.#served[name], keys[name]];
-      if (value !== null && known.length < MANY_PATHS && !known.includes(value)) known.push(value);
-    }
+    this.#entries = this.#entries.filter(
+      ({ backend, trialOf = backend }) => !isMeant(backend) && !isMeant(trialOf),
+    );
   }
 }
 
@@ -102,11 +91,9 @@ export function keysOf({ method, target, client, pin }: Requested): AttemptKeys 
   const names = target.canonicalUrl.replace(/^[^?]*|=[^&]*/g, '');
   return {
     path: hashKey(path),
-    ...placeOf(path),
     endpoint: hashKey(`${method} ${path}${names}`),
     request: hashKey(`${method} ${target.canonicalUrl}`),
     client: hashKey(client),
     pin: pin === '' ? null : hashKey(pin),
-    isSafe: isSafe(method),
   };
 }

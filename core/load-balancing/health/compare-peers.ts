@@ -1,64 +1,70 @@
 // Compares a backend with its peers by the pool's log. Envoy compares backends only at high traffic; these comparisons
 // need few requests. All functions take O(log).
-import { isSuccess } from './attempt-log.ts';
-import { type Span, spanOf } from './blame.ts';
-import type { OutlierEvidence, OutlierParameters } from './evidence.ts';
+import { type AttemptKeys, isSuccess, type LoggedAttempt } from './attempt-log.ts';
+import type { OutlierEvidence } from './evidence.ts';
 import { ERROR_RATIO_MIN, isFarWorse } from './far-worse.ts';
+import { failingIn, isSteered } from './trial.ts';
 
-/** Chance does not explain this many errors in a row at the failure ratio of a sound peer. */
-export const ERRORS_IN_A_ROW = 8;
-
-/**
- * The shortest end of the log in which the backend was far worse than its peers, or null. Hashing and sticky sessions
- * send a broken URL or a refused client to one backend only, so a repeated failure counts only if a peer has since
- * served that URL and that client.
- */
-export function farWorseSpan(
+/** True if the backend has lately been far worse than its peers: in its trial, or in their ordinary traffic. */
+export function isWorseThanPeers(
   { backend, attempts, peers }: OutlierEvidence,
   failuresMin: number,
-): Span | null {
+): boolean {
   const entries = attempts.filter((one) => one.backend === backend || peers.has(one.backend));
+  const tried = entries.filter(({ trialOf, isMoot }) => trialOf === backend && !isMoot);
+  const failing = failingIn(entries);
+  const ordinary = entries.filter((one) => !isSteered(one));
+  // Hashing and sticky sessions send a broken URL or a refused client to one backend only. In a trial, chance decides.
+  return (
+    endsFarWorse(backend, tried, failuresMin, () => [], failing) ||
+    endsFarWorse(backend, ordinary, failuresMin, ({ path, client, pin }) => [path, client, pin ?? client])
+  );
+}
+
+/** Looks at each end of `entries`. Failures that share a cause count once. */
+function endsFarWorse(
+  backend: string,
+  entries: readonly LoggedAttempt[],
+  failuresMin: number,
+  causesOf: (keys: AttemptKeys) => number[],
+  leftOut?: ReadonlySet<string>,
+): boolean {
   const peerFailures = entries.filter((one) => !isSuccess(one) && one.backend !== backend).length;
   const own = { attempts: 0, failed: 0 };
   const others = { ...own };
   const [served, counted] = [new Set<number>(), new Set<number>()];
-  const start = entries.findLastIndex((one) => {
-    const { keys } = one;
-    if (one.backend !== backend) {
-      others.attempts++;
-      if (!isSuccess(one)) others.failed++;
-      else if (keys !== null) served.add(keys.endpoint).add(keys.request).add(keys.client);
-      return false;
-    }
-    if (isSuccess(one) || keys === null) {
-      own.attempts++;
-      return false;
-    }
-    const { path, endpoint, request, client } = keys;
-    const causes = [served.has(endpoint) ? request : path, client].filter((key) => !served.has(key));
-    if (causes.some((key) => counted.has(key))) return false;
-    for (const key of causes) counted.add(key);
-    own.attempts++;
-    return ++own.failed >= failuresMin && isFarWorse(own, others, peerFailures);
+  return entries.toReversed().some((one) => {
+    const causes = one.keys === null ? [] : causesOf(one.keys);
+    const isOwn = one.backend === backend;
+    const isRepeated = causes.some((cause) => counted.has(cause) && !served.has(cause));
+    if (isOwn ? isRepeated && !isSuccess(one) : leftOut?.has(one.backend)) return false;
+    const tally = isOwn ? own : others;
+    tally.attempts++;
+    if (!isSuccess(one)) tally.failed++;
+    // Only a failure of the backend or a success of a peer speaks against the backend.
+    if (isOwn === isSuccess(one)) return false;
+    for (const cause of causes) (isOwn ? counted : served).add(cause);
+    // What the peers have served before the backend's first failure shows nothing: the page may have broken since.
+    return isOwn && own.failed >= failuresMin && isFarWorse(own, others, peerFailures);
   });
-  return start < 0 ? null : entries.slice(start);
 }
 
 /** True if some peers have not failed their latest attempt since `sinceMs`, and rarely fail. An idle standby is one. */
 export function hasSoundPeers({ attempts, peers }: OutlierEvidence, sinceMs: number): boolean {
   const recent = attempts.filter(({ backend, at }) => at >= sinceMs && peers.has(backend));
-  const sound = new Set(peers);
-  for (const one of recent) {
-    if (isSuccess(one)) sound.add(one.backend);
-    else sound.delete(one.backend);
-  }
+  const failing = failingIn(recent);
+  const sound = new Set([...peers].filter((peer) => !failing.has(peer)));
   const theirs = recent.filter(({ backend }) => sound.has(backend));
   return sound.size > 0 && theirs.filter((one) => !isSuccess(one)).length <= ERROR_RATIO_MIN * theirs.length;
 }
 
-/** Looks back over an interval, or over the backend's last `ERRORS_IN_A_ROW` attempts if those took longer. */
-export function hasSoundPeerNow(evidence: OutlierEvidence, { intervalMs }: OutlierParameters): boolean {
-  const { nowMs } = evidence;
-  const firstAt = spanOf(evidence, ERRORS_IN_A_ROW)[0]?.at ?? nowMs;
-  return hasSoundPeers(evidence, Math.min(firstAt, nowMs - intervalMs));
+/** True if the peers have failed less than half of the backend's trial since `sinceMs`. Null if they have not been asked. */
+export function havePeersMostlyResponded(
+  { backend, attempts, peers }: OutlierEvidence,
+  sinceMs: number,
+): boolean | null {
+  const steered = attempts.filter(
+    (one) => one.trialOf === backend && peers.has(one.backend) && one.at >= sinceMs,
+  );
+  return steered.length === 0 ? null : steered.filter(isSuccess).length > steered.length / 2;
 }

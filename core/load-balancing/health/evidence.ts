@@ -1,6 +1,6 @@
 // All that the decision to eject a backend depends on (judge-backend.ts).
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
-import type { LoggedAttempt, Served } from './attempt-log.ts';
+import type { LoggedAttempt } from './attempt-log.ts';
 
 export interface OutlierParameters {
   /** Failures in a row; 0 = off. */
@@ -8,7 +8,7 @@ export interface OutlierParameters {
   readonly consecutiveLocalErrors: number;
   /** Share of a backend's requests in an interval, 0–1; 0 = off. */
   readonly failureRatio: number;
-  /** Standard deviations below the mean success rate; 0 = backends are not compared at all. */
+  /** 0 = backends are not compared at all. Other values are alike. */
   readonly deviation: number;
   /** Fewest requests to a backend in an interval for its ratio or rate to count. */
   readonly minRequests: number;
@@ -66,8 +66,7 @@ export function countOutcome(counts: Counts, outcome: Exclude<AttemptOutcome, 'e
 
 /** Why the backend is judged. */
 export interface Trigger {
-  /** `low-success-rate`: an interval has ended, in which its success rate was below the pool's by more than `deviation`. */
-  readonly type: Exclude<AttemptOutcome, 'success' | 'edge-error'> | 'low-success-rate';
+  readonly type: Exclude<AttemptOutcome, 'success' | 'edge-error'>;
   /** No URL explains the failure: the backend accepts no connection, answers nobody, or has failed a retest too. */
   readonly isDown?: boolean;
   /** A retest has found no page to judge it by, as with an API whose "/" is missing. */
@@ -80,14 +79,11 @@ export interface OutlierEvidence {
   readonly counts: Readonly<Counts>;
   /** Of the whole pool, the oldest first. Empty in a simulation whose requests are all alike. */
   readonly attempts: readonly LoggedAttempt[];
-  readonly served: Served;
   /** The other backends that can take its requests. */
   readonly peers: ReadonlySet<string>;
   /** The backends in rotation, and how many of them are ejected. */
   readonly poolSize: number;
   readonly ejected: number;
   readonly hasFallback: boolean;
-  /** The result of its active health checks. */
-  readonly probes: 'none' | 'pass' | 'fail';
   readonly nowMs: number;
 }

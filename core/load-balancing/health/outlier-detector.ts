@@ -8,7 +8,7 @@ import { CAUSE_OF_RULE, type EjectionCause, type EjectionRule } from '../backend
 import { nextEjection } from '../backend/next-ejection.ts';
 import { ejectionAt, skippedUntil } from '../backend/record.ts';
 import { keepOnly } from '../keep-only.ts';
-import { AttemptLog, type Requested } from './attempt-log.ts';
+import { AttemptLog, NO_TRIAL, type Requested } from './attempt-log.ts';
 import {
   type Counts,
   countOutcome,
@@ -18,12 +18,14 @@ import {
   type Trigger,
 } from './evidence.ts';
 import { type EjectionDecision, judgeBackend } from './judge-backend.ts';
+import { failingIn, isSteered, type Trial, type TrialCounts, trialDetailOf, trialOf } from './trial.ts';
 
 export interface Detection extends EjectionDecision {
   readonly backend: string;
   readonly cause: EjectionCause;
   /** Epoch ms. Null if the backend is not ejected. */
   readonly ejectedUntil: number | null;
+  readonly trial?: TrialCounts;
 }
 
 /** False if its probes have found the backend unhealthy. */
@@ -32,13 +34,15 @@ export type IsHealthy = (backend: string) => boolean;
 export interface PoolTraits {
   /** Another pool takes the requests when no backend is left here. */
   readonly hasFallback?: boolean | undefined;
-  /** A usable backend has passed its health checks. */
-  readonly hasProbes?: boolean | undefined;
 }
 
 interface BackendStats extends Counts {
   /** Why it was last judged. */
   trigger: Trigger | null;
+  /** False once it is known to have no trial, which only its next failure can change. */
+  mayHaveTrial: boolean;
+  /** Who gets the second request of a pair in its trial. Null between pairs. */
+  isPeerNext: boolean | null;
 }
 
 /** A single one also happens to a healthy backend, when it closes an idle connection. */
@@ -81,7 +85,7 @@ export class OutlierDetector {
 
   /**
    * Requests to a backend that is already ejected are not counted. `describe` is called only if the result matters.
-   * O(1) for a success; O(n) for a failure, and once an interval.
+   * O(1) for a success; O(n) for a failure.
    */
   record(
     backend: string,
@@ -90,23 +94,45 @@ export class OutlierDetector {
     isHealthy: IsHealthy,
     describe: (() => Requested) | null = null,
     isDown = false,
+    part = NO_TRIAL,
   ): readonly Detection[] {
-    const isIntervalOver = nowMs - this.#intervalStartedAt >= this.#parameters.intervalMs;
-    const detections = isIntervalOver ? this.#closeInterval(nowMs, isHealthy) : NONE;
-    if (outcome === 'edge-error' || this.ejectedUntil(backend, nowMs) !== null) return detections;
+    if (nowMs - this.#intervalStartedAt >= this.#parameters.intervalMs) this.#beginInterval(nowMs);
+    if (outcome === 'edge-error' || this.ejectedUntil(backend, nowMs) !== null) return NONE;
     const result = outcome === 'success' ? 'served' : 'failed';
-    if (describe !== null) this.#log.add(backend, result, nowMs, describe, this.#eligible.length);
+    if (describe !== null) this.#log.add(backend, result, nowMs, describe, this.#eligible.length, part);
+    if (isSteered({ backend, trialOf: part.trialOf })) return NONE;
     const stats = this.#statsOf(backend);
     countOutcome(stats, outcome);
     if (outcome !== 'success') {
       const { ejection } = this.records.of(backend);
       const hasNoRetestPage = !isDown && ejection?.count === 0 && !ejection.hasServed;
-      return detections.concat(
-        this.#judge(backend, { type: outcome, isDown, hasNoRetestPage }, nowMs, isHealthy),
-      );
+      stats.mayHaveTrial = true;
+      return this.#judge(backend, { type: outcome, isDown, hasNoRetestPage }, nowMs, isHealthy);
     }
     this.records.apply(backend, SERVED, nowMs);
-    return detections;
+    return NONE;
+  }
+
+  /** O(log) after a failure and during a trial, otherwise O(1). */
+  trialOf(backend: string, nowMs: number): Trial | null {
+    const stats = this.#stats.get(backend);
+    if (!stats?.mayHaveTrial || this.#eligible.length < 2) return null;
+    const trial = trialOf(backend, this.#log.attempts, this.#parameters, nowMs);
+    stats.mayHaveTrial = trial !== null;
+    return trial;
+  }
+
+  /** O(log). */
+  failing(): ReadonlySet<string> {
+    return failingIn(this.#log.attempts);
+  }
+
+  /** Of each two requests in a trial, chance gives one to a peer. Taking turns could keep step with a client's pattern. */
+  isPeersTurn(backend: string): boolean {
+    const stats = this.#statsOf(backend);
+    const isPeers = stats.isPeerNext ?? this.#random.next() < 0.5;
+    stats.isPeerNext = stats.isPeerNext === null ? !isPeers : null;
+    return isPeers;
   }
 
   /** Judges a backend again that has not served the test that its last decision asked for. O(n). */
@@ -176,7 +202,7 @@ export class OutlierDetector {
   }
 
   #judge(backend: string, trigger: Trigger, nowMs: number, isHealthy: IsHealthy): readonly Detection[] {
-    const { hasFallback = false, hasProbes } = this.#traits;
+    const { hasFallback = false } = this.#traits;
     const counts = this.#statsOf(backend);
     counts.trigger = trigger;
     const evidence: OutlierEvidence = {
@@ -184,12 +210,10 @@ export class OutlierDetector {
       trigger,
       counts,
       attempts: this.#log.attempts,
-      served: this.#log.served,
       peers: new Set(this.#peersOf(backend, nowMs, isHealthy)),
       poolSize: this.#eligible.length,
       ejected: this.#eligible.filter((id) => this.ejectedUntil(id, nowMs) !== null).length,
       hasFallback,
-      probes: hasProbes ? (isHealthy(backend) ? 'pass' : 'fail') : 'none',
       nowMs,
     };
     const decision = this.#eligible.includes(backend) ? judgeBackend(evidence, this.#parameters) : null;
@@ -197,10 +221,11 @@ export class OutlierDetector {
     const { rule, action } = decision;
     const detection = { ...decision, backend, cause: CAUSE_OF_RULE[rule] };
     if (action !== 'eject') return [{ ...detection, ejectedUntil: null }];
+    const trial = trialDetailOf(backend, evidence.attempts);
     const ejectedUntil = trigger.hasNoRetestPage
       ? this.#ejectBriefly(backend, nowMs, rule)
       : this.eject(backend, nowMs, rule);
-    return [{ ...detection, ejectedUntil }];
+    return [{ ...detection, ...trial, ejectedUntil }];
   }
 
   /** The evidence stays, so one more failure renews this ejection. Returns until when. */
@@ -211,24 +236,12 @@ export class OutlierDetector {
     return until;
   }
 
-  /** Judges the outliers of the interval that ends, and begins the next one. */
-  #closeInterval(nowMs: number, isHealthy: IsHealthy): readonly Detection[] {
-    const { deviation, minRequests } = this.#parameters;
-    const rates = new Map<string, number>();
-    for (const [backend, { requests, failures }] of this.#stats) {
-      if (requests >= minRequests && this.ejectedUntil(backend, nowMs) === null) {
-        rates.set(backend, 1 - failures / requests);
-      }
-    }
-    const detections = (deviation > 0 ? lowOutliers(rates, deviation) : []).flatMap((backend) =>
-      this.#judge(backend, { type: 'low-success-rate' }, nowMs, isHealthy),
-    );
+  #beginInterval(nowMs: number): void {
     for (const stats of this.#stats.values()) {
       stats.requests = 0;
       stats.failures = 0;
     }
     this.#intervalStartedAt = nowMs;
-    return detections;
   }
 
   #peersOf(backend: string, nowMs: number, isHealthy: IsHealthy): string[] {
@@ -240,26 +253,9 @@ export class OutlierDetector {
   #statsOf(backend: string): BackendStats {
     let stats = this.#stats.get(backend);
     if (!stats) {
-      stats = { ...NO_COUNTS, trigger: null };
+      stats = { ...NO_COUNTS, trigger: null, mayHaveTrial: false, isPeerNext: null };
       this.#stats.set(backend, stats);
     }
     return stats;
   }
-}
-
-/** With fewer rates, one bad rate moves mean and deviation so much that it is no outlier. */
-const RATES_MIN = 5;
-
-/**
- * Names whose rate (0–1) is below mean − `deviation` σ, in the order given. σ is that of the whole population: then
- * the lowest of n rates is up to √(n−1) σ below the mean, which is 2 for n = 5, so that the usual 1.9 can be reached.
- * With the σ of a sample it would be 1.79. O(n).
- */
-export function lowOutliers(rates: ReadonlyMap<string, number>, deviation: number): string[] {
-  if (rates.size < RATES_MIN) return [];
-  const values = [...rates.values()];
-  const mean = values.reduce((sum, rate) => sum + rate, 0) / values.length;
-  const variance = values.reduce((sum, rate) => sum + (rate - mean) ** 2, 0) / values.length;
-  const threshold = mean - deviation * Math.sqrt(variance);
-  return [...rates].filter(([, rate]) => rate < threshold).map(([name]) => name);
 }

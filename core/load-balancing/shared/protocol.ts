@@ -3,12 +3,13 @@
 
 import type { AttemptOutcome } from '../attempts/attempt-outcome.ts';
 import type { EjectionCause, EjectionRule } from '../backend/ejection-rules.ts';
-import type { AttemptKeys } from '../health/attempt-log.ts';
+import type { AttemptKeys, TrialPart } from '../health/attempt-log.ts';
+import type { Trial, TrialCounts } from '../health/trial.ts';
 
 /** `stalled`: no response for seconds. */
 export type ReportedOutcome = Exclude<AttemptOutcome, 'edge-error'> | 'stalled';
 
-export interface SharedKeys extends AttemptKeys {
+export interface SharedKeys extends AttemptKeys, TrialPart {
   /** Null if self-hosted. */
   readonly dataCenter: string | null;
   /** The backend itself has responded with an error, which no network makes up. */
@@ -55,6 +56,8 @@ export interface PoolLatencies {
 export interface BackendAdvice {
   /** "POOL" or "POOL/BACKEND": all their attempts are to be reported. */
   readonly watched?: readonly string[];
+  /** By "POOL/BACKEND". */
+  readonly trials?: ReadonlyMap<string, Trial>;
   /** By pool. */
   readonly latencies?: ReadonlyMap<string, PoolLatencies>;
   /** Limits extra polls: none for a minute, none until the next poll, or only within the next few seconds. */
@@ -70,6 +73,7 @@ export interface SharedEjection {
   readonly until: number;
   /** The failures that led to it, and over how many clients and so on they were spread. */
   readonly evidence: Readonly<Record<'failures' | 'clients' | 'urls' | 'isolates' | 'dataCenters', number>>;
+  readonly trial?: TrialCounts;
 }
 
 /** By "POOL/BACKEND". */

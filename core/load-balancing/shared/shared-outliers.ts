@@ -6,9 +6,10 @@ import { nextEjection } from '../backend/next-ejection.ts';
 import { type BackendRecord, NEW_RECORD } from '../backend/record.ts';
 import { type BackendEvent, step } from '../backend/step.ts';
 import { isSuccess } from '../health/attempt-log.ts';
-import { farWorseSpan, hasSoundPeers } from '../health/compare-peers.ts';
+import { hasSoundPeers, isWorseThanPeers } from '../health/compare-peers.ts';
 import type { OutlierEvidence, OutlierParameters } from '../health/evidence.ts';
 import { judgeBackend } from '../health/judge-backend.ts';
+import { isSteered, type Trial, trialDetailOf, trialOf } from '../health/trial.ts';
 import type { ReportedAttempt, SharedEjection } from './protocol.ts';
 import { evidenceOf, type Members } from './shared-evidence.ts';
 import { isWidespread, type SharedAttempt, spreadOf } from './spread.ts';
@@ -58,12 +59,13 @@ function apply(
   suspect: Suspect,
   event: BackendEvent,
   nowMs: number,
-  evidence = suspect.ejection?.evidence,
+  grounds: Pick<SharedEjection, 'evidence' | 'trial'> | null = suspect.ejection,
 ): void {
   const { ejection } = step(recordOf(suspect), event, nowMs);
-  if (ejection === null || evidence === undefined) return;
+  if (ejection === null || grounds === null) return;
+  const { evidence, trial } = grounds;
   const { cause, rule, at, until, count } = ejection;
-  suspect.ejection = { cause, ...(rule && { rule }), at, until, evidence };
+  suspect.ejection = { cause, ...(rule && { rule }), at, until, evidence, ...(trial && { trial }) };
   suspect.ejections = count;
 }
 
@@ -86,6 +88,15 @@ export class SharedOutliers {
     const { suspects } = this.watch;
     const isComparing = suspects.some((one) => one.owed > OWED_PER_FAILURE && !isEjected(one, nowMs));
     return isComparing ? 'all' : suspects.map(({ backend }) => backend);
+  }
+
+  /** The trials that all isolates take part in. */
+  trials(parameters: OutlierParameters, nowMs: number): [backend: string, trial: Trial][] {
+    return this.watch.suspects.flatMap((suspect) => {
+      const trial =
+        !isEjected(suspect, nowMs) && trialOf(suspect.backend, this.watch.attempts, parameters, nowMs);
+      return trial ? [[suspect.backend, trial]] : [];
+    });
   }
 
   /** Clears the suspects that have left, changed or been renewed, and those that have not failed for long. */
@@ -126,13 +137,20 @@ export class SharedOutliers {
     if (outcome === 'stalled' && !this.#isUnproven(suspect)) return null;
     const countsFrom = Math.max(member?.renewedAt ?? 0, suspect?.ejection?.until ?? 0, nowMs - AGE_MS_MAX);
     if (!member?.isHealthy || at < countsFrom) return null;
+    const result = outcome === 'success' ? 'served' : 'failed';
+    const trialOf = keys?.trialOf;
+    if (keys !== null && isSteered({ backend, trialOf })) {
+      const tried = suspects.find((one) => one.backend === trialOf && !isEjected(one, nowMs));
+      if (tried) this.#log({ backend, result, outcome, at, keys, isolate, trialOf, isMoot: keys.isMoot });
+      return tried ?? null;
+    }
     if (suspect === undefined && outcome !== 'success' && suspects.length < SUSPECTS_MAX) {
       const { address } = member;
       suspect = { backend, address, since: at, failedAt: at, owed: 0, ejection: null, ejections: 0 };
       suspects.push(suspect);
     }
     if (keys !== null && suspects.length > 0)
-      this.#log({ backend, result: outcome === 'success' ? 'served' : 'failed', outcome, at, keys, isolate });
+      this.#log({ backend, result, outcome, at, keys, isolate, trialOf });
     if (suspect === undefined) return null;
     if (outcome === 'success') {
       this.#forget((one) => one.backend === backend && one.at < (suspect.ejection?.until ?? 0));
@@ -164,14 +182,14 @@ export class SharedOutliers {
 
   #judge(suspect: Suspect, members: Members, parameters: OutlierParameters, nowMs: number): void {
     const { attempts, suspects } = this.watch;
-    const own = attempts.filter(({ backend }) => backend === suspect.backend);
+    const own = attempts.filter((one) => one.backend === suspect.backend && !isSteered(one));
     const recent = own.filter(({ at }) => at >= (suspect.ejection?.until ?? 0));
     if (!isWidespread(recent, OTHER_FAILURES[recent.length < own.length ? 'again' : 'first'])) return;
     const ejected = suspects.filter((one) => isEjected(one, nowMs)).map(({ backend }) => backend);
     const evidence = evidenceOf(suspect.backend, attempts, members, ejected, nowMs);
     if (evidence.trigger.type === 'local-error' && nowMs - suspect.since < RESTART_MS) return;
     const decision = judgeBackend(evidence, parameters);
-    if (decision === null || decision.action === 'spare') return;
+    if (decision === null) return;
     // If nothing that is in use does better, the pool may be overloaded, and needs all its backends.
     if (!hasBetterPeers(evidence, suspects, recent[0]?.at ?? nowMs))
       this.#clear((one) => isEjected(one, nowMs));
@@ -180,7 +198,10 @@ export class SharedOutliers {
       const last = recordOf(suspect).ejection;
       // A suspect is cleared by serving requests, so the passing of time must not shorten its ejections.
       const ejection = nextEjection(last, rule, { ...parameters, intervalMs: Infinity }, 0, nowMs);
-      apply(suspect, { type: 'ejected', ejection }, nowMs, spreadOf(own));
+      apply(suspect, { type: 'ejected', ejection }, nowMs, {
+        evidence: spreadOf(own),
+        ...trialDetailOf(suspect.backend, attempts),
+      });
     }
   }
 
@@ -199,7 +220,7 @@ export class SharedOutliers {
 /** True if the peers do well or are idle, or fail far less often, as when some URLs are broken everywhere. */
 function hasBetterPeers(evidence: OutlierEvidence, suspects: readonly Suspect[], sinceMs: number): boolean {
   const { attempts } = evidence;
-  if (farWorseSpan(evidence, 0) !== null) return true;
+  if (isWorseThanPeers(evidence, 0)) return true;
   // A peer whose latest failure is not in the log would pass for idle.
   const peers = new Set(evidence.peers);
   for (const { backend: id, failedAt } of suspects)

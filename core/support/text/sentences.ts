@@ -32,7 +32,13 @@ interface NamedEjection {
   readonly cause: string;
   /** Absent or empty if an earlier release has recorded the ejection. */
   readonly rule?: string | undefined;
+  readonly trial?: TrialCounts | undefined;
 }
+
+type TrialCounts = Readonly<Record<'requests' | 'failed' | 'peerRequests' | 'peerFailed', number>>;
+
+export const trialInWords = ({ requests, failed, peerRequests, peerFailed }: TrialCounts): string =>
+  `it has failed ${failed} of ${counted(requests, 'request')}, and its peers ${peerFailed} of ${peerRequests}`;
 
 export const namedRule = (rule: NamedEjection['rule']): string => (rule ? ` (rule ${plain(rule)})` : '');
 
@@ -46,9 +52,10 @@ export function backendEjected(
   evidence?: Readonly<Record<'failures' | 'clients' | 'urls' | 'isolates', number>>,
 ): string {
   const what = `backend ${plain(backend)} is ejected by outlier detection: ${ejectionInWords(ejection)}`;
-  if (evidence === undefined) return what;
+  const trial = ejection.trial ? `. In its trial, ${trialInWords(ejection.trial)}` : '';
+  if (evidence === undefined) return what + trial;
   const { failures, clients, urls, isolates } = evidence;
-  return `${what}, after ${failures} failed requests of ${clients} clients for ${urls} URLs, reported by ${isolates} isolates`;
+  return `${what}, after ${failures} failed requests of ${clients} clients for ${urls} URLs, reported by ${isolates} isolates${trial}`;
 }
 
 /** `detail` is the event's detail text. A leading backend name is removed from it. */

@@ -129,7 +129,7 @@ function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
       backends: ['x', 'y'].map((id) => ({ id, url: `${events.url}/${id}` })),
       timeouts: { idleMs: 2_000 },
     },
-    breaking: { ...base, outlier: { consecutiveLocalErrors: 3, maxEjectedRatio: 0.5 } },
+    breaking: { ...base, outlier: { consecutiveLocalErrors: 3, maxEjectedRatio: 0.5, deviation: 0 } },
     cached: { ...base, retry: { on: ['gateway-error'] } },
     hedged: {
       ...all,

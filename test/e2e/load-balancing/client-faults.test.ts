@@ -82,8 +82,12 @@ beforeAll(async () => {
   });
   const names = [...Object.keys(CLIENTS), 'get-control', 'limited', 'film', 'post-unread'];
   const poolOf = (name: string) => ({
-    backends: ['a', 'b'].map((id) => ({ id, url: server.url })),
-    outlier: name === 'limited' ? {} : { consecutiveGatewayErrors: 1, consecutiveLocalErrors: 1 },
+    backends: ['a', 'b'].map((id) => ({
+      id,
+      url: name === 'limited' ? `${server.url}/limited` : server.url,
+    })),
+    outlier:
+      name === 'limited' ? {} : { consecutiveGatewayErrors: 1, consecutiveLocalErrors: 1, deviation: 0 },
     ...(name === 'limited' && { fallbackPool: 'film' }),
     timeouts: {
       idleMs: name === 'get-piped' ? 0 : 600_000,

@@ -52,7 +52,12 @@ async function reached(pool: string): Promise<number> {
 
 async function eject(pool: string): Promise<void> {
   product.origins[0]?.script({ on: `/${pool}-*`, answer: '503' });
-  await waitUntil(async () => (await reached(pool)) === 0);
+  // In a trial, chance spares the backend at most two requests in a row.
+  let spared = 0;
+  await waitUntil(async () => {
+    spared = (await reached(pool)) === 0 ? spared + 1 : 0;
+    return spared > 2;
+  });
   product.origins[0]?.scripts.clear();
 }
 

@@ -198,15 +198,13 @@ const reasons = async () => {
 
 describe("failures of users' requests", () => {
   it.each(['round-robin', 'random', 'weighted-round-robin', 'weighted-random'] as const)(
-    'eject a backend that fails fast after five in a row, under %s',
+    'eject a backend that fails fast after a few errors, under %s',
     async (type) => {
       await serve({ strategy: { type } });
       const [bad] = product.origins;
       bad?.script({ answer: '503' });
-      // A quarter of the requests reach it. With random choice, fewer than five of 80 do so in 2.3 of 10⁶ runs.
-      const statuses = await times(80);
-      expect(statuses.filter((status) => status === 503)).toHaveLength(5);
-      expect(bad?.ledger.entries()).toHaveLength(5);
+      await waitUntil(async () => (await times(10)) && (await ejectedOf()).length > 0);
+      expect(bad?.ledger.entries().length).toBeLessThanOrEqual(10);
       const [[id, until] = ['', 0]] = await ejectedOf();
       expect(id).toBe('a');
       expect(until).toBeGreaterThan(Date.now() + 20_000);
@@ -222,9 +220,10 @@ describe("failures of users' requests", () => {
   );
 
   it('keep a backend ejected across configuration versions', async () => {
-    await serve({ outlier: { consecutiveGatewayErrors: 2 } });
-    product.origins[0]?.script({ answer: '503', times: 2 });
-    await times(12);
+    await serve({ outlier: { consecutiveGatewayErrors: 2, deviation: 0 } });
+    // The third error is that of the retest.
+    product.origins[0]?.script({ answer: '503', times: 3 });
+    await waitUntil(async () => (await get()) && (await ejectedOf()).length > 0);
     const ejected = await ejectedOf();
     expect(ejected.map(([id]) => id)).toEqual(['a']);
     const backends = product.origins.map(({ name, url }) => ({ id: name, url, weight: 2 }));
@@ -233,12 +232,16 @@ describe("failures of users' requests", () => {
   });
 
   it('keep a backend ejected only for the set time', async () => {
-    await serve({ outlier: { baseEjectionMs: 1_500, consecutiveGatewayErrors: 2 } });
+    await serve({ outlier: { baseEjectionMs: 1_500, consecutiveGatewayErrors: 2, deviation: 0 } });
     const [bad] = product.origins;
-    bad?.script({ answer: '503', times: 2 });
-    await waitUntil(async () => (await get()) && bad?.ledger.entries().length === 3);
-    const [, failedAt = 0, backAt = 0] = bad?.ledger.entries().map(({ at }) => at) ?? [];
-    expect(backAt - failedAt).toBeGreaterThan(1_400);
+    bad?.script({ answer: '503' });
+    const until = await waitUntil(async () => {
+      await get();
+      return (await ejectedOf())[0]?.[1];
+    });
+    bad?.reset();
+    await waitUntil(async () => (await get()) && bad?.ledger.entries().length === 1);
+    expect(bad?.ledger.entries()[0]?.at).toBeGreaterThanOrEqual(until);
     expect(await ejectedOf()).toEqual([]);
   });
 

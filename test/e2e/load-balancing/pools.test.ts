@@ -430,9 +430,8 @@ describe('affinity', () => {
     const { backend, cookie } = await sendWithCookie(pool);
     const origin = product.origins[NAMES.indexOf(backend as Name)];
     origin?.script({ on: '/broken*', answer: '503' });
-    // Five gateway errors in a row eject a backend, unless they are one client's or of one part of the site.
-    for (let i = 0; i < 5; i++)
-      expect((await sendWithCookie(pool, cookie, { path: `/broken${i}`, agent: `v${i}` })).status).toBe(503);
+    // Eight errors start the trial of the sessions, and six against six of the peer end it.
+    for (let i = 0; i < 24; i++) await sendWithCookie(pool, cookie, { path: '/broken', agent: `v${i}` });
     const away = await sendWithCookie(pool, cookie, { path: '/away' });
     expect([away.status, away.backend === backend, away.cookie !== '']).toEqual([200, false, isRepinned]);
   });

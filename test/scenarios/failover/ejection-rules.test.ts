@@ -22,13 +22,18 @@ function flakyPool(names: string, outlier: Partial<OutlierParameters>): Site {
   return { ...site, servers, config: { ...site.config, pools: { web: { backends, outlier } } } };
 }
 
+/** The standby responds to every request with a 404, so the trial has no verdict. */
+const besideEmptyStandby = (site: Site): Site => ({
+  ...site,
+  faults: (site.faults ?? []).flatMap((fault) => [fault, { ...fault, server: 'standby.test', effect: 404 }]),
+});
+
 const INCIDENTS: Readonly<Record<EjectionRule, Site>> = {
-  'success-rate': flakyPool('abcde', { minRequests: 5, intervalMs: 4_000, consecutiveGatewayErrors: 100 }),
   'consecutive-local-errors': cell('kill', 'plain', 'many'),
   'consecutive-gateway-errors': cell('all-503', 'plain'),
   'failure-ratio': flakyPool('ab', { minRequests: 10, intervalMs: 4_000, failureRatio: 0.4, deviation: 0 }),
   'worse-than-peers': cell('half-500', 'plain'),
-  'consecutive-errors': cell('last-500', 'standby'),
+  'consecutive-errors': besideEmptyStandby(cell('last-500', 'standby')),
   'consecutive-errors-no-peer': cell('last-500', 'fallback'),
   unreachable: cell('kill', 'plain'),
   unresponsive: cell('long-freeze', 'plain', 'brief'),

@@ -47,7 +47,10 @@ const SHORTFALLS: Rows = [
   [/^long-freeze plain @brief/, { failed: 125, slow: 135 }],
   [/^all-404 probes @brief/, { failed: 26 }],
   // A shared ejection outlasts its backend's deploy, until the other backend is judged too.
-  [/^rolling-503 plain @many/, { failed: 32 }],
+  [/^rolling-503 plain @many/, { failed: 42 }],
+  [/^rolling-503 plain @brief/, { failed: 32 }],
+  // The Directory needs a round of polls to begin a trial, and another to hear its results.
+  [/^last-500 standby @(many|brief)/, { failed: 28 }],
   // The Directory never ejects the last backend, so each isolate has to find out for itself.
   [/^last-500 fallback.*@many/, { failed: 50, extra: 45 }],
   [/^last-500 fallback.*@brief/, { failed: 85 }],

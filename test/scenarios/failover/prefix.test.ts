@@ -1,5 +1,5 @@
 // Under one URL prefix, a primary that fails everything looks like a broken subfolder for as long as clients ask only for
-// that subfolder. Both sites here have the same visitors, and a "/" that works.
+// that subfolder. Both sites here have the same visitors, and a "/" that works. Only the standby can tell them apart.
 // @module-tag slow
 import { afterAll, describe, expect, it } from 'vitest';
 import { wordOf } from '../harm/generate/audience.ts';
@@ -23,9 +23,11 @@ interface Layout {
 }
 
 const VISITS = { before: 90, after: 60 };
-/** The requests in an incident that outlasts the primary's successes, and in one that is too short to eject the standby. */
+/** The requests in a long incident, and in a short one. */
 const [OUTAGE, BURST] = [150, 12];
-const [PRIMARY, STANDBY] = ['a.test', 'standby.test'];
+const PRIMARY = 'a.test';
+/** Three errors start the trial, and six decide it. Chance may put two more before the peer's sixth success counts. */
+const TRIAL_LOSS_MAX = 11;
 
 function sitesOf({ prefix, subfolders, perSecond, hasIds, hasLogin }: Layout, during = OUTAGE) {
   const atMsOf = (index: number) => 3_000 + Math.floor((1_000 * index) / perSecond);
@@ -67,21 +69,22 @@ describe.each<Layout>([
   { prefix: '/api', subfolders: 2, perSecond: 40, hasIds: true },
   { prefix: '/shop/api/v2', subfolders: 3, perSecond: 40 },
   { prefix: '/shop/api/v2', subfolders: 1, perSecond: 10, hasIds: true },
-])('a retest under the prefix decides: %o', (layout) => {
+])('the trial decides: %o', (layout) => {
   it('a primary that fails all of it hands over', async () => {
-    expect(failedIn(await build.play(sitesOf(layout).brokenPrimary))).toBeLessThanOrEqual(10);
+    expect(failedIn(await build.play(sitesOf(layout).brokenPrimary))).toBeLessThanOrEqual(TRIAL_LOSS_MAX);
   });
 
-  it('subfolders that fail everywhere move no traffic', async () => {
-    const { answers } = await build.play(sitesOf(layout, BURST).brokenSubfolders);
-    expect(new Set(answers.map((one) => one?.server))).toEqual(new Set([PRIMARY]));
+  it('subfolders that fail everywhere eject nothing', async () => {
+    const history = await build.play(sitesOf(layout, BURST).brokenSubfolders);
+    expect(history.events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
+    const moved = history.answers.filter((one) => one?.status === 200 && one.server !== PRIMARY);
+    expect(moved.length).toBeLessThanOrEqual(5);
   });
 });
 
 describe.each([3, 10, 40])('one page under the prefix needs no database, at %i requests/s', (perSecond) => {
-  // The earlier successes last for 32 requests and 10 s. After a poll, it takes another run of errors.
-  const failedMax = Math.max(32, 10 * perSecond) + 8;
-  const { brokenPrimary } = sitesOf({ prefix: '/api', subfolders: 1, perSecond }, failedMax + OUTAGE);
+  const failedMax = 25;
+  const { brokenPrimary } = sitesOf({ prefix: '/api', subfolders: 1, perSecond }, 2 * OUTAGE);
   const faults = (brokenPrimary.faults ?? []).map((one) => ({ ...one, prefix: '/api/start' }));
 
   it.each([15, Number.POSITIVE_INFINITY])(
@@ -91,7 +94,6 @@ describe.each([3, 10, 40])('one page under the prefix needs no database, at %i r
         i % every === 1 ? { ...one, target: '/api/version' } : one,
       );
       const history = await build.play({ ...brokenPrimary, faults, visits });
-      expect(history.fetches.filter(({ purpose }) => purpose === 'retest')[0]).toMatchObject({ status: 200 });
       expect(failedIn(history)).toBeLessThanOrEqual(failedMax);
     },
   );
@@ -104,41 +106,34 @@ describe.each([3, 10, 40])('one page under the prefix needs no database, at %i r
   });
 });
 
-it.each([
-  [60, [PRIMARY]],
-  [OUTAGE, [PRIMARY, STANDBY]],
-])(
-  'at 10 requests/s, %i errors in a subfolder leave a site with one other page on %j',
-  async (errors, servers) => {
+it.each([60, OUTAGE])(
+  'at 10 requests/s, %i errors in a subfolder leave a site with one other page on the primary',
+  async (errors) => {
     const { brokenSubfolders } = sitesOf({ prefix: '/api', subfolders: 1, perSecond: 10 }, errors);
     const visits = brokenSubfolders.visits.map((one) =>
       one.target.endsWith('/list') ? { ...one, target: '/api/list' } : one,
     );
-    const { answers } = await build.play({ ...brokenSubfolders, visits });
-    expect(new Set(answers.map((one) => one?.server))).toEqual(new Set(servers));
+    const { answers, events } = await build.play({ ...brokenSubfolders, visits });
+    expect(events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
+    expect(answers.filter((one) => one?.status === 200 && one.server !== PRIMARY).length).toBeLessThanOrEqual(
+      2,
+    );
   },
 );
 
 describe('behind a login', () => {
   const layout = { prefix: '/api', subfolders: 2, perSecond: 10, hasLogin: true };
-  const { brokenPrimary, brokenSubfolders } = sitesOf(layout);
 
-  it('the primary responds alike on both sites, so only the standby can tell them apart', async () => {
-    const untilHandover = async (site: Site) => {
-      const { fetches } = await build.play(site);
-      const end = fetches.findIndex(({ server, purpose }) => server !== PRIMARY && purpose === 'visit');
-      return fetches.slice(0, Math.max(0, end));
-    };
-    const evidence = await untilHandover(brokenPrimary);
-    expect(evidence.filter(({ purpose }) => purpose === 'retest')).toMatchObject([{ status: 401 }]);
-    expect(await untilHandover(brokenSubfolders)).toEqual(evidence);
+  it('subfolders that fail everywhere eject nothing', async () => {
+    const { events } = await build.play(sitesOf(layout).brokenSubfolders);
+    expect(events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
   });
 
   it.each([3, 10, 40])(
     'a primary that fails all of the prefix hands over, at %i requests/s',
     async (perSecond) => {
       expect(failedIn(await build.play(sitesOf({ ...layout, perSecond }).brokenPrimary))).toBeLessThanOrEqual(
-        10,
+        TRIAL_LOSS_MAX,
       );
     },
   );

@@ -8,15 +8,13 @@ import { repository } from '../../../local/support/repository.ts';
 import type { Edit } from '../../../tools/simulate/mutants/mutant.ts';
 import { mutate } from '../../../tools/simulate/mutants/plant.ts';
 import { generateBrokenSite } from '../harm/generate/generate-broken-site.ts';
+import type { Site } from '../harm/model/site.ts';
 import { Build, fromCheckout } from './build.ts';
+import { FAILING_PRIMARIES } from './partial-outages.ts';
 import { regressionsOf } from './regressions.ts';
 
 const FAULTS: readonly Edit[] = [
-  {
-    file: 'core/load-balancing/health/judge-backend.ts',
-    find: 'retest === null',
-    replace: 'evidence.trigger.isDown',
-  },
+  { file: 'core/load-balancing/health/trial.ts', find: 'free.length === 0', replace: 'true' },
   { file: 'core/load-balancing/selection/skip-reasons.ts', find: 'peers.some(isTooLight)', replace: 'false' },
   {
     file: 'worker/data-plane/origin/own-request.ts',
@@ -43,11 +41,10 @@ afterAll(() => {
 });
 
 it.each([
-  ['a broken primary keeps its traffic', 203, 'failed'],
-  ['slow pages defeat weights', 137, 'share'],
-  ['a guarded origin has no failover', 175, 'failed'],
-])('finds that %s, on site %i', async (_, seed, kind) => {
-  const site = generateBrokenSite(seed);
+  ['a broken primary keeps its traffic', FAILING_PRIMARIES[17] as Site, 'failed'],
+  ['slow pages defeat weights', generateBrokenSite(137), 'share'],
+  ['a guarded origin has no failover', generateBrokenSite(175), 'failed'],
+])('finds that %s', async (_, site, kind) => {
   const [good, bad] = [await sound.play(site), await faulty.play(site)];
   expect(regressionsOf(site, good, bad)).toEqual([expect.stringContaining(kind)]);
   expect(regressionsOf(site, bad, good)).toEqual([]);

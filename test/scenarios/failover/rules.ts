@@ -51,13 +51,18 @@ export const RULES: Readonly<Record<string, Rule>> = {
     `${CORE}/backend/record.ts`,
     'outage?.isSkipped',
   ),
-  'it is far worse than its peers': rule('half-500 plain @one', 'failed', JUDGE, 'worse !== null'),
-  'it fails eight requests in a row': rule(
-    'last-500 standby @one',
+  'it is far worse than its peers': rule(
+    'half-500 plain @one',
     'failed',
     JUDGE,
-    'failsUsualRequests(evidence, span) || isBeyondUrls(evidence, span)',
-    '($&) && ON',
+    'isWorseThanPeers(evidence, failuresMin)',
+  ),
+  'a trial asks an idle standby': rule(
+    'last-500 standby @one',
+    'failed',
+    `${CORE}/health/trial.ts`,
+    'free.length === 0',
+    '$& || !ON',
   ),
   'it is silent': rule(
     'freeze plain @one',

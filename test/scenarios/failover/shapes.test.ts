@@ -37,13 +37,12 @@ const costsAt = async (site: Site) => costsOf(site, await build.play(site));
 describe.each(['folders', 'api', 'endpoint'] as const)(
   'a primary that would fail 80 requests behind a login: %s',
   (urls) => {
-    // Where sessions or a maintenance page are at stake, one folder must fail most of its different endpoints.
-    const isOneFolder = urls === 'api';
+    // Sessions and writes join the trial only after 8 errors, and isolates hear of it by their polls.
     it.each([
-      ['standby+probes', 'one', 12],
-      ['standby+affinity', 'one', isOneFolder ? 40 : 12],
-      ['standby+affinity+probes', 'many', 20],
-      ['standby+probes', 'brief', 20],
+      ['standby+probes', 'one', 15],
+      ['standby+affinity', 'one', 15],
+      ['standby+affinity+probes', 'many', 30],
+      ['standby+probes', 'brief', 30],
     ] as const)('hands over although "/" works: %s @%s', async (options, layout, failedMax) => {
       const site = shaped('last-500', options, layout, { urls, login: { status: 302, homeStatus: 200 } });
       expect((await costsAt(site)).failed).toBeLessThanOrEqual(failedMax);
@@ -55,7 +54,7 @@ describe.each(['folders', 'api', 'endpoint'] as const)(
         login: { status: 401, homeStatus: 404 },
       });
       const { failed, maintenance } = await costsAt(site);
-      expect(failed).toBeLessThanOrEqual(isOneFolder ? 45 : 30);
+      expect(failed).toBeLessThanOrEqual(30);
       expect(failed + maintenance).toBeLessThanOrEqual(100);
     });
   },
@@ -109,7 +108,7 @@ it.each([
   [60, 'folders'],
   [12, 'api'],
   [60, 'versioned'],
-] as const)('a broken folder that %i clients meet in a row moves no traffic: %s', async (clients, urls) => {
+] as const)('a broken folder that %i clients meet in a row ejects nothing: %s', async (clients, urls) => {
   const site = shaped('last-500', 'standby+probes', 'one', {});
   const resource = { workMs: 10, exception: { status: 500, fromMs: 0, untilMs: site.healthyUntilMs } };
   const isImage = (index: number) => index > 60 && index % (clients + 18) < clients;
@@ -118,13 +117,12 @@ it.each([
       ? { ...one, client: i, method: 'GET' as const, target: `/img/${'x'.repeat(i % 30)}.png`, resource }
       : one,
   );
-  const standby = site.servers.find(({ role }) => role === 'standby')?.id;
-  const takenOver = async (faults: Site['faults'] = []) =>
-    (await build.play(withShape({ ...site, visits, faults }, { ...PLAIN, urls }, 'session'))).answers.filter(
-      (answer) => answer?.server === standby,
+  const ejectionsWith = async (faults: Site['faults'] = []) =>
+    (await build.play(withShape({ ...site, visits, faults }, { ...PLAIN, urls }, 'session'))).events.filter(
+      ({ type }) => type === 'backend-ejected',
     ).length;
-  expect(await takenOver([])).toBe(0);
-  expect(await takenOver(site.faults)).toBeGreaterThan(0);
+  expect(await ejectionsWith([])).toBe(0);
+  expect(await ejectionsWith(site.faults)).toBeGreaterThan(0);
 });
 
 describe.each(['standby', 'standby+probes'])(
@@ -139,7 +137,7 @@ describe.each(['standby', 'standby+probes'])(
       const visits = site.visits.map((one) => ({ ...one, method, target }));
       const { failed } = await costsAt({ ...site, visits });
       expect(failed).toBeGreaterThan(0);
-      expect(failed).toBeLessThanOrEqual(12);
+      expect(failed).toBeLessThanOrEqual(method === 'POST' ? 15 : 12);
     });
   },
 );

@@ -104,11 +104,13 @@ export function reportMirrorSkipped(
 }
 
 export function reportFailure(
-  { edge, executionCtx, route }: RequestContext,
+  ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
   { code, detail }: AttemptFailure,
 ): void {
+  if (ctx.isSteeredTo(backend)) return;
+  const { edge, executionCtx, route } = ctx;
   const at = edge.now();
   if (backend.state.events.recordOccurrence('failure', at) === 0) return;
   const subject = `${pool.name}/${backend.id}`;

@@ -22,6 +22,7 @@ export interface EndedRequest {
   > & {
     readonly ctx: (Pick<RequestContext, 'clientIp' | 'method'> & { readonly target: Site }) | null;
     readonly wait?: RequestState['wait'];
+    readonly trial?: RequestState['trial'];
     readonly rewritten?: { readonly path: string } | null;
   };
 }
@@ -56,6 +57,7 @@ export function logRequest(
       attempts: state.attempts,
       cache: state.cache,
       wait: state.wait,
+      trial: state.trial,
       // A client must not appear in the log as another user.
       fields: config ? withoutIdentityHeaders(config, received) : received,
     },

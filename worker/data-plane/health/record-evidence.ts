@@ -29,9 +29,12 @@ const SAME_STATUS_MIN = 3;
 export function trackStatus(
   ctx: RequestContext,
   pool: RuntimePool,
-  { id, state }: RuntimeBackend,
+  backend: RuntimeBackend,
   status: number,
 ): void {
+  const { id, state } = backend;
+  if (ctx.trial !== null && ctx.isSteeredTo(backend))
+    ctx.trial.isMoot = status >= 300 && status < 500 && status !== 304;
   state.sameStatuses = status === state.lastStatus ? state.sameStatuses + 1 : 1;
   state.lastStatus = status;
   if (status < 400 || state.sameStatuses < SAME_STATUS_MIN) return;
@@ -92,8 +95,9 @@ export function feedOutlierDetector(
   isDown = false,
 ): void {
   const requested = () => requestedOf(ctx, pool);
+  const part = ctx.trial?.at === backend ? ctx.trial : undefined;
   if (outcome !== 'edge-error')
-    shareAttempt(ctx, pool, backend, outcome, requested, typeof symptom === 'number');
+    shareAttempt(ctx, pool, backend, outcome, requested, typeof symptom === 'number', part);
   const isHealthy = passesProbes(ctx, pool);
   for (const detection of pool.state.outliers.record(
     backend.id,
@@ -102,6 +106,7 @@ export function feedOutlierDetector(
     isHealthy,
     requested,
     isDown,
+    part,
   )) {
     handleDetection(ctx, pool, detection, nowMs);
   }
@@ -142,7 +147,7 @@ function passesProbes({ snapshot }: RequestContext, pool: RuntimePool): (id: str
   };
 }
 
-/** Tells a backend that is down from a broken part of the site, by a page of another part. */
+/** Tells a backend that is down from a broken part of the site, by a page that has worked. */
 async function ejectIfDown(
   ctx: RequestContext,
   pool: RuntimePool,
@@ -152,23 +157,22 @@ async function ejectIfDown(
   const id = detection.backend;
   const backend = pool.backends.find((one) => one.id === id);
   if (!backend?.state.events.recordOccurrence('test', at, RETEST_MS)) return;
-  const result = await testBackend(ctx, pool, backend, detection);
+  const result = await testBackend(ctx, pool, backend, true);
   if (result !== 'failed' && result !== 'no-page') return;
   const nowMs = ctx.edge.now();
-  const isUndecided = result === 'no-page' && detection.within === undefined;
+  const isUndecided = result === 'no-page';
   for (const next of pool.state.outliers.recordTestFailed(id, nowMs, passesProbes(ctx, pool), isUndecided))
     handleDetection(ctx, pool, next, nowMs);
 }
 
 function handleDetection(ctx: RequestContext, pool: RuntimePool, detection: Detection, at: number): void {
-  const { backend, cause, rule, action, ejectedUntil } = detection;
-  if (action !== 'spare' && action !== 'test')
-    reportSuspect(ctx, pool, backend, cause, action !== 'keep-last');
+  const { backend, cause, rule, action, ejectedUntil, trial } = detection;
+  if (action !== 'test') reportSuspect(ctx, pool, backend, cause, action !== 'keep-last');
   if (action === 'test') ctx.executionCtx.waitUntil(ejectIfDown(ctx, pool, detection, at));
   if (action === 'keep-last') retestAll(ctx, pool);
   if (ejectedUntil === null) return;
   retestIfEmpty(ctx, pool);
   const subject = `${pool.name}/${backend}`;
-  const detail = { pool: pool.name, backend, cause, rule, until: ejectedUntil };
+  const detail = { pool: pool.name, backend, cause, rule, until: ejectedUntil, ...(trial && { trial }) };
   ctx.edge.telemetry.event({ at, type: 'backend-ejected', subject, detail }, ctx.executionCtx);
 }

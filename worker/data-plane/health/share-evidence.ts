@@ -1,7 +1,12 @@
 // Reports attempts and latencies to the Directory, which sees those of all isolates (core/load-balancing/shared/). No
 // request waits for that.
 import { failsOver } from '../../../core/load-balancing/attempts/retry-decision.ts';
-import { keysOf, type Requested } from '../../../core/load-balancing/health/attempt-log.ts';
+import {
+  type AttemptKeys,
+  keysOf,
+  NO_TRIAL,
+  type Requested,
+} from '../../../core/load-balancing/health/attempt-log.ts';
 import type { ReportedOutcome } from '../../../core/load-balancing/shared/protocol.ts';
 import { clientNetwork } from '../../../core/site-rules/client-network.ts';
 import { dataCenterOf } from '../../../runtime/on-cloudflare.ts';
@@ -21,10 +26,11 @@ export function shareAttempt(
   outcome: ReportedOutcome,
   describe: () => Requested,
   isOwnError = false,
+  { trialOf, isMoot } = NO_TRIAL,
 ): void {
   const { edge, snapshot, request } = ctx;
   const { name, config } = pool;
-  if (outcome === 'success' && !edge.reports.isWatched(name, backend.id)) return;
+  if (outcome === 'success' && !edge.reports.isWatched(name, trialOf ?? backend.id)) return;
   if (
     config.backends.length < 2 ||
     config.outlier.maxEjectedRatio === 0 ||
@@ -35,14 +41,22 @@ export function shareAttempt(
   const isSelfHosted = dataCenter === null;
   // A process finds an unreachable backend without losing a request, and sees its return within a second.
   if (isSelfHosted && outcome === 'local-error' && failsOver(config.retry)) return;
-  // Cloudflare vouches for the address, whereas a client chooses its User-Agent.
   const keys = () => ({
-    ...keysOf(isSelfHosted ? describe() : { ...describe(), client: clientNetwork(ctx.clientIp) }),
+    ...sharedKeysOf(ctx, describe()),
     dataCenter,
     isOwnError,
+    trialOf,
+    isMoot,
   });
   const subject = { version: snapshot.version, pool: name, backend: backend.id };
-  if (edge.reports.addAttempt(subject, outcome, keys, edge.now())) pollSoon(ctx);
+  if (edge.reports.addAttempt(subject, outcome, keys, edge.now(), trialOf)) pollSoon(ctx);
+}
+
+/** Cloudflare vouches for the address, whereas a client chooses its User-Agent. */
+export function sharedKeysOf({ request, clientIp }: RequestContext, requested: Requested): AttemptKeys {
+  return keysOf(
+    dataCenterOf(request) === null ? requested : { ...requested, client: clientNetwork(clientIp) },
+  );
 }
 
 export function shareLatency(

@@ -2,7 +2,6 @@
 // to no one visitor (core/load-balancing/health/test-pages.ts), without a client's credentials.
 import type { Fields } from '../../../core/http/fields.ts';
 import { openMsOf } from '../../../core/http/origins/transport.ts';
-import type { NeededRetest } from '../../../core/load-balancing/health/fails-everywhere.ts';
 import type { Page } from '../../../core/load-balancing/health/test-pages.ts';
 import { discard } from '../../../runtime/discard.ts';
 import type { RuntimeBackend, RuntimePool } from '../../isolate/runtime-pool.ts';
@@ -21,39 +20,37 @@ const ABOUT_HOME_PAGE = { 'x-forwarded-method': 'GET', 'x-forwarded-uri': '/' };
 export type TestResult = 'passed' | 'no-page' | 'failed' | 'unknown';
 
 /** The request's URL without its query, as every backend of the pool gets it below its base path. */
-export function pageOf({ forwarded: { host, pathAndQuery }, route, target }: RequestContext): Page {
+export function pageOf({ forwarded: { host, pathAndQuery }, route }: RequestContext): Page {
   const mark = pathAndQuery.indexOf('?');
   return {
     route: route.id,
     host,
     path: originTarget(mark < 0 ? pathAndQuery : pathAndQuery.slice(0, mark), route.request, ''),
-    clientPath: target.path,
   };
 }
 
-function pageToTest(ctx: RequestContext, { state }: RuntimePool, needed: NeededRetest | null): Page {
+function pageToTest(ctx: RequestContext, { state }: RuntimePool): Page {
   const current = pageOf(ctx);
   // The path of an auth request comes from the configuration.
   if (ctx.isAuthRequest) return current;
-  if (needed?.within) return state.testPages.chooseWithin(needed.within, current);
-  return state.testPages.choose(current, needed !== null);
+  return state.testPages.choose(current);
 }
 
-/** `needed`: the backend has just failed the request of `ctx`, and its ejection depends on this test. Never rejects. */
+/** `isNeeded`: the backend has just failed the request of `ctx`, and its ejection depends on this test. Never rejects. */
 export async function testBackend(
   ctx: RequestContext,
   pool: RuntimePool,
   backend: RuntimeBackend,
-  needed: NeededRetest | null = null,
+  isNeeded = false,
 ): Promise<TestResult> {
   const { state } = backend;
   const { testPages } = pool.state;
   const fields = withSecrets(ctx, ctx.fields);
   const nowMs = ctx.edge.now();
   // Slow errors look like a backlog, which must not keep a failing backend from its test.
-  const spared = needed ? [] : [backend];
+  const spared = isNeeded ? [] : [backend];
   if ('code' in fields || nowMs < state.retestEndsAt || !tryExtraWork(pool, nowMs, spared)) return 'unknown';
-  const page = pageToTest(ctx, pool, needed);
+  const page = pageToTest(ctx, pool);
   const { attemptMs } = pool.config.timeouts;
   const limitMs = Math.min(attemptMs, REQUEST_MS_MAX);
   state.retestEndsAt = nowMs + limitMs;

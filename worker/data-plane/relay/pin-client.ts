@@ -8,12 +8,10 @@ import { stageState } from '../request/stage-state.ts';
 
 const affinityCookies = stageState<string | null>();
 
-/** A failure pins no client to its backend. */
-export async function pinClient(
-  { affinity, edge, target, state }: RequestContext,
-  { response, backend }: OriginResult,
-): Promise<void> {
-  if (affinity !== null && response.status < 500)
+/** A failure pins no client to its backend, and neither does another backend's trial. */
+export async function pinClient(ctx: RequestContext, { response, backend }: OriginResult): Promise<void> {
+  const { affinity, edge, target, state } = ctx;
+  if (affinity !== null && response.status < 500 && !ctx.isSteeredTo(backend))
     affinityCookies.set(state, await affinityCookie(affinity, backend, target, edge.now()));
 }
 

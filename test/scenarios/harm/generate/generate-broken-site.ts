@@ -1,4 +1,4 @@
-// Generates a site from a seed on which some backends die, freeze, restart or respond with errors.
+// Generates a site from a seed on which some backends die, freeze, restart or respond with errors, also for only some URLs.
 import { seededRandom } from '../../../../core/random.ts';
 import { Chance } from '../../../../tools/simulate/engine/chance.ts';
 import { type Arrival, type Fault, type Server, type Site, TRIVIAL_MS } from '../model/site.ts';
@@ -95,5 +95,14 @@ export function generateBrokenSite(seed: number): Site {
     healthyUntilMs: beginsAtMs,
     ...visitors,
   };
-  return withShape(site, shape, names.session);
+  const shaped = withShape(site, shape, names.session);
+  return incident === 'pages' && chance.hits(1 / 3) ? withSomeUrlsFailing(shaped, chance) : shaped;
+}
+
+/** Only the first victim fails, and only one page or the folder around it. */
+function withSomeUrlsFailing(site: Site, chance: Chance): Site {
+  const [path = '/'] = chance.pick(site.visits.slice(MEMBERS)).target.split('?');
+  const prefix = chance.hits(0.5) ? path : path.slice(0, path.lastIndexOf('/') + 1);
+  const faults = (site.faults ?? []).slice(0, 1).map((fault) => ({ ...fault, prefix }));
+  return { ...site, summary: `${site.summary}, only ${prefix} of the first`, faults };
 }

@@ -297,7 +297,7 @@ describe('a pool', () => {
       ['hedge.max is never', { hedge: { ...hedge, max: 2 } }, { retry: { attemptsMax: 3 } }],
       ['hedge.enabled has no', { hedge, ...backends({}) }, backends({}, {})],
       ['queue.max has no', { queue: { max: 9 } }, backends({ maxInFlight: 1 })],
-      ['deviation has no', { outlier: { deviation: 1 } }, backends({}, {}, {}, {}, {})],
+      ['deviation has no', { outlier: { deviation: 1 } }, { outlier: { deviation: 0 } }],
       ['refuses has no', backends({}, { refuses: false }), { refusals: { statuses: [529] } }],
       ['not a final status', expects({ status: ['1xx'] }), expects({ status: ['100-399'] })],
       ['`followRedirects`', expects({ status: ['302'] }), { health: { followRedirects: false } }],

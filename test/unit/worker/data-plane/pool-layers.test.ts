@@ -209,7 +209,8 @@ describe('slow start at an edge', () => {
     const edge = edgeOf(slow);
     const eject = () => {
       const { outliers } = edge.poolNow().state;
-      for (let i = 0; i < 5; i++) outliers.record('d', 'gateway-error', edge.clock.at, () => true);
+      for (let i = 0; i < 5; i++)
+        outliers.record('d', 'gateway-error', edge.clock.at, () => true, null, true);
       const until = outliers.ejectedUntil('d', edge.clock.at);
       if (until === null) throw new Error('d was not ejected');
       return until;
@@ -263,7 +264,7 @@ describe('tiers at an edge', () => {
     edge.setHealth('b', 'healthy');
     expect(edge.shareOf('spare')).toBe(0);
     const { outliers } = edge.poolNow().state;
-    for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', edge.clock.at, () => true);
+    for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', edge.clock.at, () => true, null, true);
     expect(Math.abs(edge.shareOf('spare') - 0.3)).toBeLessThan(0.052);
   });
 

@@ -52,7 +52,7 @@ describe('a backend that has just failed to connect', () => {
   it('is still counted: five failures in a row eject it, whatever the checks find', () => {
     const { outliers, records, refuse } = pool(['a', 'b']);
     const causes = Array.from({ length: 5 }, (_, nowMs) => {
-      const detections = outliers.record('a', 'local-error', nowMs, all);
+      const detections = outliers.record('a', 'local-error', nowMs, all, null, true);
       refuse('a', nowMs, all);
       if (nowMs % 2 === 0) records.apply('a', { type: 'reachable' }, nowMs);
       return detections.map(({ cause }) => cause);
@@ -99,7 +99,7 @@ describe('a backend that refuses connections', () => {
 
   it('is also checked if its failures ejected it before the first check', () => {
     const { outliers, records, out } = pool(['a', 'b']);
-    for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', 0, all);
+    for (let i = 0; i < 5; i++) outliers.record('a', 'local-error', 0, all, null, true);
     expect([outliers.recordUnreachable('a', 1, all), out(1)]).toEqual([null, ['a']]);
     expect(dueAt(records, 1_001)).toEqual(['a']);
     records.apply('a', { type: 'reachable' }, 1_002);
@@ -118,7 +118,7 @@ describe('a backend that refuses connections', () => {
 
 describe('a pool without a backend', () => {
   const fail = (outliers: OutlierDetector, nowMs: number, times = 1) => {
-    for (let i = 0; i < times; i++) outliers.record('a', 'gateway-error', nowMs, all);
+    for (let i = 0; i < times; i++) outliers.record('a', 'gateway-error', nowMs, all, null, true);
   };
 
   it('retests those that are out at once, and then every second', () => {

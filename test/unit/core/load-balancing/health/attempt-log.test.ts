@@ -1,10 +1,6 @@
 // What a pool's log of attempts keeps.
 import { expect, it } from 'vitest';
-import {
-  AttemptLog,
-  keysOf,
-  type LoggedAttempt,
-} from '../../../../../core/load-balancing/health/attempt-log.ts';
+import { AttemptLog, type LoggedAttempt } from '../../../../../core/load-balancing/health/attempt-log.ts';
 
 const requested = (name: string) => ({
   method: 'GET',
@@ -21,25 +17,9 @@ function logOf(...runs: [backend: string, result: LoggedAttempt['result'], names
   return log;
 }
 
-it('has the keys of 32 attempts from one that has failed, and then of a sample', () => {
+it('has the keys of 32 attempts from one that has failed', () => {
   const { attempts } = logOf(['a', 'failed', 'x'], ['a', 'served', 'x'.repeat(60)]);
-  expect(attempts.flatMap(({ keys }, index) => (keys ? index : []))).toEqual([...Array(32).keys(), 34, 51]);
-});
-
-it('keeps the latest 32 endpoints and the first five different clients that were served', () => {
-  const keys = [...'pqrst'].map((name) => keysOf(requested(name)));
-  expect(
-    logOf(
-      ['a', 'failed', 'x'],
-      ['a', 'served', `ppqrstu${'v'.repeat(24)}`],
-      ['a', 'failed', 'x'],
-      ['a', 'served', 'vvvv'],
-    ).served,
-  ).toEqual({
-    endpoint: [...`rstu${'v'.repeat(28)}`].map((name) => keysOf(requested(name)).endpoint),
-    client: keys.map(({ client }) => client),
-    pin: [],
-  });
+  expect(attempts.flatMap(({ keys }, index) => (keys ? index : []))).toEqual([...Array(32).keys()]);
 });
 
 it('drops its oldest quarter when it is full, except for a backend that serves nothing', () => {

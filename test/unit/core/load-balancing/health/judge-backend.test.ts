@@ -1,451 +1,325 @@
-// The decision to eject a backend, from evidence that is written out: whose failures they are.
-
+// The trial of a backend, and the decision to eject it, from evidence that is written out.
 import { describe, expect, it } from 'vitest';
 import { outlierSchema } from '../../../../../core/config/schema/outlier-schema.ts';
-import { type AttemptKeys, AttemptLog } from '../../../../../core/load-balancing/health/attempt-log.ts';
-import { farWorseSpan } from '../../../../../core/load-balancing/health/compare-peers.ts';
+import { AttemptLog, keysOf } from '../../../../../core/load-balancing/health/attempt-log.ts';
 import {
   NO_COUNTS,
   type OutlierEvidence,
   skipsSilent,
 } from '../../../../../core/load-balancing/health/evidence.ts';
 import { judgeBackend } from '../../../../../core/load-balancing/health/judge-backend.ts';
-import { partsOf, placeOf } from '../../../../../core/load-balancing/health/site-parts.ts';
+import { covers, trialDetailOf, trialOf } from '../../../../../core/load-balancing/health/trial.ts';
 
-const RESULTS = { '+': 'served', '-': 'failed' } as const;
+const requestOf = (url: string, client = '', pin = '') => ({
+  method: 'GET',
+  target: { path: url, canonicalUrl: url },
+  client,
+  pin,
+});
 
 /**
- * Judges backend "a". Each step is a backend, a client ("*" is a new one), a result, and perhaps a pin and a URL. By
- * default each has a path of its own. It takes a millisecond, and is a POST if it ends in "!".
+ * The evidence on backend "a". Each step is a backend, a client ("*" is a new one), "+", "-" or "?" (a redirect), and perhaps a pin and a
+ * path. By default each has a path of its own. A step takes a millisecond. With a capital, it is part of the trial of "a".
  */
 function evidenceAfter(steps: string, more: Partial<OutlierEvidence> = {}): OutlierEvidence {
   const log = new AttemptLog();
   let errors = 0;
   for (const [at, step] of steps.trim().split(' ').entries()) {
-    const [backend = '', client = '', sign, pin = ''] = step.replace(/[/!].*/, '');
+    const [name = '', client = '', sign, pin = ''] = step.replace(/\/.*/, '');
+    const backend = name.toLowerCase();
     const fresh = `/${String(at).replace(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}`;
-    const url = /\/[^!]*/.exec(step)?.[0] ?? fresh;
-    const requested = {
-      method: step.endsWith('!') ? 'POST' : 'GET',
-      target: { path: url.replace(/\?.*/, ''), canonicalUrl: url },
-      client: client.replace('*', `client ${at}`),
-      pin,
-    };
-    log.add(backend, RESULTS[sign as keyof typeof RESULTS], at, () => requested, 2);
+    const requested = requestOf(/\/.*/.exec(step)?.[0] ?? fresh, client.replace('*', `client ${at}`), pin);
+    const part = name === backend ? {} : { trialOf: 'a', isMoot: sign === '?' };
+    log.add(backend, sign === '-' ? 'failed' : 'served', at, () => requested, 2, part);
     if (backend === 'a') errors = sign === '-' ? errors + 1 : 0;
   }
-  const evidence: OutlierEvidence = {
+  // It must survive being sent from another isolate.
+  return structuredClone({
     backend: 'a',
-    trigger: { type: 'gateway-error' },
-    counts: { errors, gatewayErrors: errors, localErrors: 0, requests: 0, failures: 0 },
+    trigger: { type: 'server-error' },
+    counts: { ...NO_COUNTS, errors },
     attempts: log.attempts,
-    served: log.served,
     peers: new Set('b'),
     poolSize: 2,
     ejected: 0,
     hasFallback: false,
-    probes: 'none',
     nowMs: 1_000,
     ...more,
-  };
-  // It must survive being sent from another isolate.
-  return structuredClone(evidence);
+  });
 }
 
-/** The backend fails the test, if the decision asks for one. */
-function decisionAfter(steps: string, more: Partial<OutlierEvidence> = {}, outlier = {}) {
-  const [evidence, parameters] = [evidenceAfter(steps, more), outlierSchema.parse(outlier)];
-  const decision = judgeBackend(evidence, parameters);
-  if (decision?.action !== 'test') return decision;
-  return judgeBackend({ ...evidence, trigger: { ...evidence.trigger, isDown: true } }, parameters);
+function decisionAfter(steps: string, more: Partial<OutlierEvidence> = {}, outlier = {}): string {
+  const decision = judgeBackend(evidenceAfter(steps, more), outlierSchema.parse(outlier));
+  return decision === null ? 'none' : `${decision.action} ${decision.rule}`;
 }
-const actionAfter = (...given: Parameters<typeof decisionAfter>) => decisionAfter(...given)?.action ?? 'none';
 
-type Row = [name: string, steps: string, action: string, more?: Partial<OutlierEvidence>];
-const URL_X = 'a*-/x '.repeat(5);
-/** So many that the last ones have no keys. */
-const BUSY_PEER = 'b*+ '.repeat(40);
-const X = 'aX- '.repeat(4);
+const times = (count: number, steps: string) => `${steps} `.repeat(count);
+const DOWN = { trigger: { type: 'gateway-error', isDown: true } } as const;
+const ALONE = { peers: new Set<string>(), hasFallback: true };
 
-describe('five errors in a row', () => {
-  it.each<Row>([
-    ['both backends fail one client and serve another', `aV+ aX- bX- ${X}`, 'spare'],
-    ['a rate limit lets some of its requests through', `aV+ aX+ aX- bX- bX+ ${X}`, 'spare'],
-    ['the other backend has failed it only long ago', `aV+ aX- bX- bX+ ${X}`, 'eject', { nowMs: 20_000 }],
-    ['another client failed before the last success', `aY- aV+ aX- bX- ${X}`, 'spare'],
-    ['the other backend serves that client', `aV+ aX- bX+ ${X}`, 'eject'],
-    ['the client never reaches the other backend', `aV+ aX- bY+ ${X}`, 'spare'],
-    ['a second client fails too', `aV+ bX- aV- ${X}`, 'eject'],
-    ['the pool has served nobody else', `aX+ aX- bX- ${X}`, 'eject'],
-    ['probes stand for somebody else', `aX+ aX- bX- ${X}`, 'spare', { probes: 'pass' }],
-    ['they are of one hash key', `aV+j ${'a*-k '.repeat(5)}`, 'spare'],
-    ['a retry of that key has succeeded elsewhere', `aV+j ${'aX-k bX+k '.repeat(9)}aX-k`, 'spare'],
-    ['they are of two hash keys', `aV+j a*-j ${'a*-k '.repeat(4)}`, 'eject'],
-    ['they are of the only session, and probes pass', 'aX-k '.repeat(5), 'spare', { probes: 'pass' }],
-    ['they are of the only session, without probes', `bX+k ${'aX-k '.repeat(5)}`, 'eject'],
-    [
-      'the only backend fails one client, and passes its probes',
-      `aX- ${X}`,
-      'spare',
-      { poolSize: 1, probes: 'pass' },
-    ],
-    ['a busy peer serves other clients', `aX- ${BUSY_PEER}${X}`, 'spare'],
-    ['the peer has just failed that URL too', `${BUSY_PEER}b*-/x ${URL_X}`, 'spare'],
-    ['the peer has just failed that path too', `b*-/x?q ${URL_X}`, 'spare'],
-    ['the peer has failed another path', `b*-/y ${URL_X}`, 'eject'],
-    ['the peer has failed that URL long ago', `b*-/x ${BUSY_PEER}${URL_X}`, 'eject'],
-    ['the peer has both failed and served that URL', `b*-/x b*+/x ${URL_X}`, 'eject'],
-    [
-      'that URL may show an outage, with a fallback pool',
-      `b*+ b*-/x ${URL_X}`,
-      'eject',
-      { hasFallback: true },
-    ],
-    [
-      'another URL works meanwhile, with a fallback pool',
-      `b*-/x b*+ ${URL_X}`,
-      'spare',
-      { hasFallback: true },
-    ],
-    ['they are of one URL, and probes fail', `b*-/x ${URL_X}`, 'eject', { probes: 'fail' }],
-    [
-      'only a backend that is out has served that URL',
-      `a*-/x c*+/x ${'a*-/y '.repeat(4)}`,
-      'spare',
-      { probes: 'pass' },
-    ],
-    [
-      'only the peer fails many paths',
-      `a*-/x ${'b*- '.repeat(5)}${BUSY_PEER}${URL_X}`,
-      'spare',
-      { probes: 'pass' },
-    ],
-    ['one of twenty is ejected', 'a*- '.repeat(5), 'eject', { poolSize: 20, ejected: 1 }],
-    ['a second client fails too, beside a busy peer', `aV- ${BUSY_PEER}${X}`, 'eject'],
-    ['no peer is left', 'a*- '.repeat(5), 'keep-last', { peers: new Set() }],
-    ['one of three is ejected', 'a*- '.repeat(5), 'keep', { poolSize: 3, ejected: 1 }],
-  ])('if %s', (_, steps, action, more) => expect(actionAfter(steps, more)).toBe(action));
-});
+describe('a trial', () => {
+  /** Which of the paths /x and /y take part: freely, and at the stricter threshold. */
+  function covered(steps: string, nowMs = 1_000, outlier = {}): string {
+    const trial = trialOf('a', evidenceAfter(steps).attempts, outlierSchema.parse(outlier), nowMs);
+    const pathsOf = (runs: readonly number[]) =>
+      ['x', 'y'].filter((name) => covers(runs, keysOf(requestOf(`/${name}`)))).join('');
+    return trial === null ? 'none' : `${pathsOf(trial.free)}|${pathsOf(trial.strict)}`;
+  }
 
-describe('a run of 500s', () => {
-  const run = 'a*- '.repeat(8);
-  it.each<Row>([
-    ['the peer is idle', run, 'eject'],
-    ['it is one shorter', 'a*- '.repeat(7), 'none'],
-    ['the peer has just failed too', `${'b*+ '.repeat(20)}b*- ${run}`, 'keep-last'],
-    ['the peer often fails', `b*- b*+ ${run}`, 'keep-last'],
-    [
-      'the peer has failed during a slow run',
-      `b*+ a*- b*- ${'a*- '.repeat(7)}`,
-      'keep-last',
-      { nowMs: 20_000 },
-    ],
-    ['the peer rarely fails', `b*- ${'b*+ '.repeat(9)}${run}`, 'eject'],
-    ['one peer fails, and another is idle', `b*- ${run}`, 'eject', { peers: new Set('bc') }],
-    ['it is on the only endpoint', `a*+/x ${URL_X}${URL_X}`, 'eject'],
-    [
-      'it is on the only endpoint but for a sign-in',
-      `a*+/in! ${'a*+/x '.repeat(3)}${URL_X}${URL_X}`,
-      'eject',
-    ],
-    ['it is on the endpoint of two requests in three', `a*+/y a*+/x a*+/x ${URL_X}${URL_X}`, 'none'],
-    [
-      'it is on the only endpoint, with a fallback pool',
-      `a*+/x ${URL_X}${URL_X}`,
-      'eject',
-      { peers: new Set(), hasFallback: true },
-    ],
-    ['it is on one of two endpoints', `a*+/x a*+/y ${URL_X}${URL_X}`, 'none'],
-    [
-      'only writes fail everywhere, with a fallback pool',
-      `b*- ${'a*-! '.repeat(8)}`,
-      'keep-last',
-      { hasFallback: true },
-    ],
-    ['the peer has failed long ago', `b*- ${run}`, 'eject', { nowMs: 20_000 }],
-    ['the peer fails too, and there is a fallback pool', `b*- ${run}`, 'eject', { hasFallback: true }],
-  ])('if %s', (_, steps, action, more) => {
-    const off = { consecutiveGatewayErrors: 0 };
-    expect(actionAfter(steps, { trigger: { type: 'server-error' }, ...more }, off)).toBe(action);
+  it.each<[string, string, string, nowMs?: number]>([
+    ['two errors', times(2, 'a*-'), 'none'],
+    ['three errors of any kind', times(3, 'a*-'), 'xy|'],
+    ['three errors at one endpoint', times(3, 'a*-/x'), 'x|'],
+    ['eight errors at one endpoint', times(8, 'a*-/x'), 'x|x'],
+    ['three errors of a peer', times(3, 'b*-'), 'none'],
+    ['three errors at one endpoint, between successes', times(3, 'a*-/x a*+/y'), 'x|'],
+    ['a success of that endpoint', `${times(3, 'a*-/x')}A*+/x`, 'none'],
+    ["a peer's success", `${times(3, 'a*-/x')}B*+/x`, 'x|'],
+    ['seven errors', times(7, 'a*-'), 'xy|'],
+    ['eight errors of three clients', `${times(6, 'aX-')}aY- aZ-`, 'xy|xy'],
+    ['eight errors of two clients', `${times(7, 'aX-')}aY-`, 'xy|'],
+    ['eight errors of three sessions behind one address', `${times(6, 'aX-k')}aX-l aX-m`, 'xy|xy'],
+    ['five errors, and one of a peer', `${times(3, 'a*-/x')}B*-/x ${times(2, 'a*-/x')}`, 'none'],
+    ['six errors, and one of a peer', `${times(3, 'a*-/x')}B*-/x ${times(3, 'a*-/x')}`, 'x|'],
+    ["a peer's error before the third", `${times(2, 'a*-/x')}B*-/x a*-/x`, 'x|'],
+    ["a peer's redirect", `${times(3, 'a*-/x')}B*?/x`, 'none'],
+    ["a peer's error, 10 s ago", `${times(3, 'a*-/x')}B*-/x`, 'none', 10_003],
+    ["a peer's error, over 10 s ago", `${times(3, 'a*-/x')}B*-/x`, 'x|', 10_004],
+    ['three errors, and then nearly 30 s', times(3, 'a*-'), 'xy|', 30_001],
+    ['three errors, and then 30 s', times(3, 'a*-'), 'none', 30_002],
+  ])('after %s', (_, steps, expected, nowMs) => expect(covered(steps, nowMs)).toBe(expected));
+
+  it.each<[string, string, intervalMs: number, string]>([
+    ['for a whole interval', `${times(7, 'aX-/x')}aY-/x`, 50, 'XY'],
+    ['for less', `${times(7, 'aX-/x')}aY-/x`, 51, ''],
+    ['for 128 requests', times(128, 'aX-/x'), 10_000, 'X'],
+    ['for 127 requests', times(127, 'aX-/x'), 10_000, ''],
+    ['at one endpoint', times(8, 'aZ+/y aX-/x'), 50, ''],
+  ])('moves the writes of one or two clients if nobody is served %s', (_, steps, intervalMs, expected) => {
+    // The first error is 50 ms before the eighth.
+    const attempts = evidenceAfter(steps).attempts.map((one) => ({ ...one, at: one.at && one.at + 43 }));
+    const { strict = [] } = trialOf('a', attempts, outlierSchema.parse({ intervalMs }), 1_000) ?? {};
+    const clients = [...'XYZ'].filter((client) => covers(strict, keysOf(requestOf('/x', client))));
+    expect(clients.join('')).toBe(expected);
   });
-});
 
-it("does not take a stray failure beside one key's for a high failure ratio", () => {
-  const counts = { errors: 1, gatewayErrors: 0, localErrors: 0, requests: 100, failures: 91 };
-  const after = (others: string) => actionAfter(`aV+j ${'a*-k '.repeat(90)}${others}`, { counts });
-  expect([`${'a*+j '.repeat(9)}a*-j`, 'a*+j a*-j '.repeat(5)].map(after)).toEqual(['spare', 'eject']);
-});
-
-describe('errors that every backend may share', () => {
-  /** Four clients fail. With a `last` of 4, each further request has another. */
-  const inFolders = (folders: string, last = 0) =>
-    [...folders].map((folder, n) => `a${'WXYZ*'[n < 4 ? n : last]}-/${folder}/${'ghijklmn'[n]} `).join('');
-  const gallery = inFolders('ttttt');
-  const failedSince = (last: string) => `a*+ ${'a*-/t/x a*-/t/y '.repeat(13)}${inFolders(last, 4)}`;
-  it.each<Row>([
-    ['they are in one folder', `a*+ ${gallery}`, 'test'],
-    ['they are of five clients, before any success', inFolders('ttttt', 4), 'eject'],
-    [
-      'they are of five clients, in the usual folder',
-      `a*+ a*+/t/x a*+/t/y ${inFolders('ttttt', 4)}`,
-      'eject',
-    ],
-    ['they are of four clients, in the usual folder', `a*+ a*+/t/x a*+/t/y ${gallery}`, 'test'],
-    ['they are of five clients, in one of two folders', `a*+ a*+/t/x ${inFolders('ttttt', 4)}`, 'test'],
-    ['they are of five clients, and the peer serves another folder', `b*+ ${inFolders('ttttt', 4)}`, 'eject'],
-    ['31 have failed since another folder worked, long ago', failedSince('ttttt'), 'test', { nowMs: 10_001 }],
-    ['32 have failed since then', failedSince('tttttt'), 'eject', { nowMs: 10_001 }],
-    ['32 have failed within an interval', failedSince('tttttt'), 'test', { nowMs: 10_000 }],
-    [
-      'the latest successes are in their folder, and the earlier ones are not',
-      `${'a*+ '.repeat(31)}${'a*+/t/x '.repeat(37)}${inFolders('ttttt', 4)}`,
-      'test',
-    ],
-    [
-      'the traffic has moved to their folder',
-      `${'a*+ '.repeat(31)}a*-/t/x ${'a*+/t/x '.repeat(30)}${inFolders('ttttt', 4)}`,
-      'eject',
-    ],
-    ['they are of five clients, and the peer fails too', `b*- ${inFolders('ttttt', 4)}`, 'test'],
-    [
-      'no page can be tested, and four folders fail',
-      `b*- ${inFolders('ttuvw')}`,
-      'eject',
-      { trigger: { type: 'gateway-error', hasNoRetestPage: true } },
-    ],
-    ['they are of five sticky clients', `a*+ ${[...'ghijk'].map((n) => `a*-${n}/t/${n} `).join('')}`, 'test'],
-    [
-      'no page can be tested, and only a much polled URL fails',
-      `a*+/y ${'a*+/x '.repeat(9)}${URL_X}${URL_X}`,
-      'spare',
-      { peers: new Set(), hasFallback: true, trigger: { type: 'gateway-error', hasNoRetestPage: true } },
-    ],
-    ['they are in three folders', inFolders('tttuv'), 'test'],
-    ['they are in four folders, beside an idle peer', inFolders('ttuvw'), 'eject'],
-    ['the peer fails too', `b*- ${inFolders('ttuvw')}`, 'test'],
-    ['only a fallback pool is left', inFolders('ttuvw'), 'test', { peers: new Set(), hasFallback: true }],
-    ['they are of every endpoint that has been served', `a*+/t/g ${gallery}`, 'eject'],
-    ['the peer serves one of the requests', `a*-/t/x b*+/t/x ${gallery}`, 'eject'],
-    ['the peer does far better', inFolders('tttttttt', 4).replaceAll(' ', ' b*+ '), 'eject'],
-    [
-      'no page can be tested',
-      `a*+ b*- ${gallery}`,
-      'spare',
-      { trigger: { type: 'gateway-error', hasNoRetestPage: true } },
-    ],
-    [
-      'no page can be tested, and every endpoint fails',
-      `a*+/t/g b*- ${gallery}`,
-      'eject',
-      { trigger: { type: 'gateway-error', hasNoRetestPage: true } },
-    ],
-    ['the backend is down', gallery, 'eject', { trigger: { type: 'gateway-error', isDown: true } }],
-  ])('if %s', (_, steps, action, more) => {
-    expect(judgeBackend(evidenceAfter(steps, more), outlierSchema.parse({}))?.action).toBe(action);
+  it.each([{ deviation: 0 }, { maxEjectedRatio: 0 }])('is off with %j', (outlier) => {
+    expect(covered(times(9, 'a*-'), 1_000, outlier)).toBe('none');
   });
-});
 
-describe.each(['', '/api', '/en/api/v2'])('eight clients fail in a row under the prefix "%s"', (prefix) => {
-  const steps = (sign: string, paths: readonly string[]) =>
-    paths.map((path) => `a*${sign}${prefix}${path} `).join('');
-  const eight = (patterns: string) =>
-    [...'ghijklmn'].map((name, n) => {
-      const all = patterns.split(' ');
-      return (all[n % all.length] as string).replace('*', name).replace('#', `${n}`);
+  it('counts the requests that have taken part', () => {
+    const detailAfter = (steps: string) => trialDetailOf('a', evidenceAfter(steps).attempts);
+    expect(detailAfter('a*- b*+ A*- A*- A*+ B*+ B*+ C*+ B*- B*?')).toEqual({
+      trial: { requests: 3, failed: 2, peerRequests: 4, peerFailed: 1 },
     });
-  // Capitals keep the served paths apart from those that fail.
-  const others = (patterns: string) => eight(patterns).map((path) => path.replace(/[g-n]$/, '$&X'));
-
-  it.each([
-    ['in one folder', '/*', '/promo/*', 'test'],
-    ['in two folders', '/*', '/promo/* /thumbs/*', 'test'],
-    ['in one folder of each language', '/de/* /fr/*', '/de/promo/* /fr/promo/*', 'test'],
-    ['in one folder beside others', '/tea/* /cups/*', '/promo/*', 'test'],
-    ['on one endpoint beside others', '/*', '/promo/#', 'test'],
-    ['on one page beside others', '/*', '/promo', 'test'],
-    ['on one type of file', '/*', '/*.jpg', 'test'],
-    ['on all pages', '/*', '/*', 'eject'],
-    ['in all folders', '/*/x', '/*/y', 'eject'],
-    [
-      'all over a tree with few branches',
-      '/a/a/a/* /a/b/b/* /b/a/b/* /b/b/a/*',
-      '/a/a/b/* /a/b/a/* /b/a/a/* /b/b/b/*',
-      'eject',
-    ],
-    ['in the only folder', '/checkout/*', '/checkout/*', 'eject'],
-    ['on the only pages', '/checkout /checkout/pay', '/checkout /checkout/pay', 'eject'],
-    ['on the only endpoint', '/graphql?*', '/graphql?query=#', 'eject'],
-  ])('%s', (_, served, failed, action) => {
-    const evidence = evidenceAfter(steps('+', others(served)) + steps('-', eight(failed)));
-    expect(judgeBackend(evidence, outlierSchema.parse({}))?.action).toBe(action);
+    expect(['a*- b*+', 'B*+'].map((steps) => 'trial' in detailAfter(steps))).toEqual([false, true]);
   });
 });
 
-describe('errors in a subfolder of the folder that has most successes', () => {
-  const steps = (step: string) => [...'ghijk'].map((name) => `${step}${name} `).join('');
-  const judged = (given: string, more: Partial<OutlierEvidence> = {}) =>
-    judgeBackend(evidenceAfter(given, more), outlierSchema.parse({}));
-  const [SERVED, FAILED] = [steps('a*+/en/api/'), steps('a*-/en/api/promo/')];
-  const NO_PAGE = { trigger: { type: 'gateway-error', hasNoRetestPage: true } } as const;
+type Row = [name: string, steps: string, decision: string, more?: Partial<OutlierEvidence>, outlier?: object];
+const WORSE = 'eject worse-than-peers';
 
-  it('ask for a retest in the deepest such folder, outside that subfolder', () => {
-    const [, api, promo] = partsOf(placeOf('/en/api/promo'));
-    expect(judged(SERVED + FAILED)).toMatchObject({
-      action: 'test',
-      within: { depth: 1, folders: new Set([api]), failing: new Set([promo]) },
-    });
-  });
-
-  describe('that last', () => {
-    const WORKING = SERVED.repeat(6);
-    const errors = (count: number) => 'a*-/en/api/promo/x '.repeat(count - 5) + FAILED;
-    /** Each step takes a millisecond. */
-    const withIntervalFrom = (step: number) => ({ nowMs: step + outlierSchema.parse({}).intervalMs });
-
-    it.each([
-      [16, 'test'],
-      [17, 'eject'],
-    ])('on a quiet site, %i of the last 32 requests: %s', (count, action) => {
-      expect(judged(WORKING + errors(count), withIntervalFrom(1_000))?.action).toBe(action);
-    });
-
-    it.each([
-      ['with', 30, 'test'],
-      ['before', 31, 'eject'],
-    ])('on a busy site, 60 that begin %s the last interval', (_, step, action) => {
-      const given = `${WORKING}${errors(30)}a*+/en/api/version ${errors(30)}`;
-      expect(judged(given, withIntervalFrom(step))?.action).toBe(action);
-    });
-
-    it.each([
-      [15, 'eject'],
-      [16, 'test'],
-    ])('for the whole interval, apart from %i successes in a row: %s', (count, action) => {
-      const given = WORKING + errors(40) + 'a*+/en/api/version '.repeat(count) + errors(40);
-      expect(judged(given, withIntervalFrom(40))?.action).toBe(action);
-    });
-  });
-
-  it.each([
-    ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED],
-    ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`],
-    ['only two clients have failed', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/')],
-  ])('ask for a retest of any page if %s', (_, given) => {
-    expect(judged(given)).toEqual({ rule: 'consecutive-gateway-errors', action: 'test' });
-  });
-
-  it.each([
-    ['five clients have failed', SERVED + FAILED, 'eject'],
-    ['two have', SERVED + steps('aX-/en/api/promo/') + steps('aY-/en/api/promo/'), 'spare'],
-    ['a failed request has a session', `${SERVED}${FAILED}a*-k/en/api/promo/x`, 'eject'],
-    ['most successes lie elsewhere', steps('a*+/') + SERVED + FAILED, 'spare'],
-  ])('decide without a page for the retest: %s', (_, given, action) => {
-    expect(judged(given, NO_PAGE)?.action).toBe(action);
-  });
-});
-
-it('judges by the first segment if the attempts are from a release that reports no subsections', () => {
-  const evidence = evidenceAfter(`a*+/api/x ${[...'ghijk'].map((n) => `a*-/api/promo/${n} `).join('')}`);
-  const attempts = evidence.attempts.map((one) => {
-    const { subsections: _, ...keys } = one.keys as AttemptKeys;
-    return { ...one, keys };
-  });
-  const actions = [evidence, { ...evidence, attempts }].map(
-    (one) => judgeBackend(one, outlierSchema.parse({}))?.action,
-  );
-  expect(actions).toEqual(['test', 'eject']);
-});
-
-describe('the parameters', () => {
-  const worse = 'a*- b*+ '.repeat(7);
-
-  it.each([
-    ['server-error', { consecutiveGatewayErrors: 0, consecutiveLocalErrors: 0 }, 'eject'],
-    ['server-error', { deviation: 0 }, 'none'],
-    ['server-error', { consecutiveLocalErrors: 7 }, 'eject'],
-    ['server-error', { consecutiveLocalErrors: 8 }, 'none'],
-    ['server-error', { maxEjectedRatio: 0 }, 'keep'],
-    ['gateway-error', { consecutiveGatewayErrors: 0 }, 'none'],
-    ['local-error', { consecutiveGatewayErrors: 0 }, 'eject'],
-    ['local-error', { consecutiveLocalErrors: 0 }, 'none'],
-    ['low-success-rate', {}, 'keep'],
-  ] as const)('for a second ejection of three, at a %s with %j: %s', (type, outlier, action) => {
-    expect(
-      actionAfter(worse, { trigger: { type }, counts: NO_COUNTS, poolSize: 3, ejected: 1 }, outlier),
-    ).toBe(action);
-  });
-
-  it('can turn off the skipping of silent backends in three ways', () => {
-    const given = [{}, { deviation: 0 }, { consecutiveGatewayErrors: 0 }, { maxEjectedRatio: 0 }];
-    expect(given.map((one) => skipsSilent(outlierSchema.parse(one)))).toEqual([true, false, false, false]);
-  });
-});
-
-it.each([
-  [{ type: 'server-error' }, 'a*- b*+ '.repeat(7), 'worse-than-peers', 'eject'],
-  [{ type: 'server-error' }, 'a*- '.repeat(8), 'consecutive-errors', 'eject'],
+it.each<Row>([
+  ['its trial has 6 errors against 6 successes', times(6, 'A*-/x B*+/x'), WORSE],
+  ['its trial has 5 against 5', times(5, 'A*-/x B*+/x'), 'none'],
+  ['the peer fails in the trial too', times(7, 'B*-/x A*-/x'), 'none'],
+  ['the peer only redirects', times(7, 'A*-/x B*?/x'), 'none'],
+  ['the trial is of one session', times(6, 'AX-k/x BX+k/x'), WORSE],
   [
-    { type: 'server-error' },
-    `a*- ${BUSY_PEER}${'b*- '.repeat(40)}${'a*- '.repeat(7)}`,
-    'consecutive-errors-no-peer',
-    'keep-last',
+    'one peer fails in the trial, and another serves',
+    times(12, 'C*-/x B*+/x A*-/x a*+'),
+    WORSE,
+    { peers: new Set('bc') },
   ],
-] as const)('names the rule, and falls back only by a failure ratio: %#', (trigger, steps, rule, action) => {
-  const more = { trigger, counts: { ...NO_COUNTS, errors: 8 }, hasFallback: true };
-  expect(decisionAfter(steps, more, { failureRatio: 0 })).toEqual({ rule, action });
+  ['only a backend that is out has served', times(6, 'A*-/x C*+/x'), 'none'],
+  ['ordinary traffic has 6 errors against 6 successes', times(6, 'a*- b*+'), WORSE],
+  ['the peer has served only before its errors', `${times(20, 'b*+')}${times(7, 'a*-')}`, 'none'],
+  ['it fails every other request', times(12, 'a*+ b*+ b*+ a*-'), WORSE],
+  ['the peer fails every other request', times(7, 'b*- b*+ a*-'), 'none'],
+  ['the errors share a path', times(7, 'b*+ a*-/x'), 'none'],
+  ['the errors share a path that the peer serves', times(7, 'b*+/x a*-/x'), WORSE],
+  ['the errors share a client', times(7, 'b*+ aX-'), 'none'],
+  ['the errors share a client that the peer serves', times(7, 'bX+ aX-'), WORSE],
+  ['the errors share a hash key', times(7, 'b*+ a*-k'), 'none'],
+  ["the peer has failed only other backends' trials", `${times(9, 'B*-')}${times(6, 'a*- b*+')}`, WORSE],
+  ['comparisons are off', times(7, 'b*+ a*-'), 'none', {}, { deviation: 0 }],
+  ['a threshold is higher than its errors', times(7, 'b*+ a*-'), 'none', {}, { consecutiveLocalErrors: 8 }],
+  ['a threshold equals its errors', times(7, 'b*+ a*-'), WORSE, {}, { consecutiveLocalErrors: 7 }],
+  [
+    'gateway errors are off',
+    times(7, 'b*+ a*-'),
+    'none',
+    { trigger: { type: 'gateway-error' } },
+    { consecutiveGatewayErrors: 0 },
+  ],
+  [
+    'only gateway errors are off',
+    times(7, 'b*+ a*-'),
+    WORSE,
+    { trigger: { type: 'local-error' } },
+    { consecutiveGatewayErrors: 0 },
+  ],
+  [
+    'local errors are off',
+    times(7, 'b*+ a*-'),
+    'none',
+    { trigger: { type: 'local-error' } },
+    { consecutiveLocalErrors: 0 },
+  ],
+  [
+    'both are off, and it responds with 500',
+    times(7, 'b*+ a*-'),
+    WORSE,
+    {},
+    { consecutiveLocalErrors: 0, consecutiveGatewayErrors: 0 },
+  ],
+  ['ejections are off', times(7, 'b*+ a*-'), 'keep worse-than-peers', {}, { maxEjectedRatio: 0 }],
+  ['one of three is ejected already', times(7, 'b*+ a*-'), WORSE, { poolSize: 3, ejected: 1 }],
+  [
+    'that is the limit',
+    times(7, 'b*+ a*-'),
+    'keep worse-than-peers',
+    { poolSize: 3, ejected: 1 },
+    { maxEjectedRatio: 0.5 },
+  ],
+
+  ['it fails 31 requests beside an idle peer', times(31, 'a*-'), 'none'],
+  ['it fails 32', times(32, 'a*-'), 'eject consecutive-errors'],
+  ['those are of five clients', `${times(28, 'aV-')}aW- aX- aY- aZ-`, 'eject consecutive-errors'],
+  ['those are of four clients', `aU- a*+ ${times(29, 'aW-')}aX- aY- aZ-`, 'test consecutive-errors'],
+  ['those are at five paths', `${times(28, 'a*-/v')}${times(4, 'a*-')}`, 'eject consecutive-errors'],
+  ['those are at four paths', `${times(29, 'a*-/v')}${times(3, 'a*-')}`, 'test consecutive-errors'],
+  ['that backend fails its retest too', times(32, 'aX-/x'), 'eject consecutive-errors', DOWN],
+  [
+    'the peer redirects most requests of its trial',
+    `a*- B*? B*? B*- ${times(31, 'a*-')}`,
+    'eject consecutive-errors',
+  ],
+  ['that is after 31 errors', `a*- B*? B*? B*- ${times(30, 'a*-')}`, 'keep-last consecutive-errors-no-peer'],
+  ['the peer fails half of them', `a*- B*? B*- ${times(31, 'a*-')}`, 'keep-last consecutive-errors-no-peer'],
+  [
+    'the peer has failed meanwhile',
+    `a*- B*- ${times(31, 'a*-')}`,
+    'keep-last consecutive-errors-no-peer',
+    { nowMs: 20_000 },
+  ],
+  [
+    'one of two peers has failed in its trial',
+    `a*- C*- ${times(31, 'a*-')}`,
+    'none',
+    { peers: new Set('bc') },
+  ],
+  [
+    'one of two peers has failed other requests',
+    `a*- c*- ${times(31, 'a*-')}`,
+    'eject consecutive-errors',
+    { peers: new Set('bc') },
+  ],
+  [
+    'that trial was long before',
+    `C*- ${times(32, 'a*-')}`,
+    'eject consecutive-errors',
+    { peers: new Set('bc'), nowMs: 20_000 },
+  ],
+  ['the peer has served in its trial', `a*- B*+ ${times(31, 'a*-/x')}`, 'test consecutive-errors'],
+  [
+    'it loses its trial with gateway errors',
+    times(6, 'A*- B*+'),
+    'eject consecutive-gateway-errors',
+    { counts: { ...NO_COUNTS, errors: 6, gatewayErrors: 6 } },
+  ],
+  [
+    'the peer has failed long before',
+    `b*- ${times(32, 'a*-')}`,
+    'eject consecutive-errors',
+    { nowMs: 20_000 },
+  ],
+  ['the peer has failed just before', `b*- ${times(32, 'a*-')}`, 'keep-last consecutive-errors-no-peer'],
+  ['it is down after 8 errors of several kinds', times(8, 'a*-'), 'eject consecutive-errors', DOWN],
+  [
+    'only probes decide, and must hear of 8 errors',
+    times(8, 'a*-'),
+    'keep consecutive-errors',
+    {},
+    { maxEjectedRatio: 0 },
+  ],
+
+  ['7 errors leave only a fallback pool', times(7, 'a*-'), 'none', ALONE],
+  ['8 errors do', times(8, 'aX-'), 'test consecutive-errors-no-peer', ALONE],
+  ['its retest has failed too', times(8, 'aX-'), 'eject consecutive-errors-no-peer', { ...ALONE, ...DOWN }],
+  [
+    'the failure ratio is off',
+    times(8, 'a*-'),
+    'keep-last consecutive-errors-no-peer',
+    ALONE,
+    { failureRatio: 0 },
+  ],
+  [
+    'it has no page for a retest',
+    times(8, 'a*-'),
+    'eject consecutive-errors-no-peer',
+    { ...ALONE, trigger: { type: 'server-error', hasNoRetestPage: true } },
+  ],
+  [
+    'it has no such page, and one client fails',
+    times(8, 'aX-'),
+    'none',
+    { ...ALONE, trigger: { type: 'server-error', hasNoRetestPage: true } },
+  ],
+  ['nothing else is left, and one client fails', times(8, 'aX-'), 'none', { peers: new Set() }],
+  [
+    'nothing else is left, and it is down',
+    times(8, 'aX-'),
+    'keep-last consecutive-errors-no-peer',
+    { peers: new Set(), ...DOWN },
+  ],
+])('decides if %s', (_, steps, decision, more, outlier) => {
+  expect(decisionAfter(steps, more, outlier)).toBe(decision);
 });
 
-it.each([
-  ['server-error', false, URL_X, 'spare'],
-  ['server-error', true, URL_X, 'eject'],
-  ['low-success-rate', true, URL_X, 'spare'],
-  ['low-success-rate', true, 'a*- '.repeat(5), 'eject'],
-] as const)(
-  'blames a bad ratio on its only URL, unless that hides an outage: %s, fallback %s',
-  (type, hasFallback, steps, action) => {
-    const counts = { ...NO_COUNTS, errors: 1, requests: 100, failures: 90 };
-    expect(actionAfter(steps, { trigger: { type }, counts, hasFallback })).toBe(action);
-  },
-);
-
-it.each([
-  ['the peer serves', 'a*- b*+ '.repeat(9), 12],
-  ['only a backend that is out serves', 'a*- c*+ '.repeat(9), undefined],
-  ['the peer has failed earlier', `b*- ${'a*- b*+ '.repeat(9)}`, 16],
-  ['the peer fails every other request', 'a*- b*- b*+ '.repeat(9), undefined],
-  ['the backend serves every other request', 'a*- a*+ b*+ b*+ '.repeat(12), 40],
-  ['the peer fails as often', 'a*- b*- '.repeat(20), undefined],
-  ['one URL fails', 'a*-/x b*+ '.repeat(9), undefined],
-  ['one URL fails that the peer serves', 'a*-/x b*+/x '.repeat(9), 12],
-])('finds the shortest span in which a backend is far worse, if %s', (_, steps, length) => {
-  expect(farWorseSpan(evidenceAfter(steps), 5)?.length).toBe(length);
-});
-
-describe("Envoy's rules", () => {
-  const ruleAt = (counts: Partial<OutlierEvidence['counts']>, outlier = {}, type = 'server-error') =>
-    decisionAfter(
-      `b*+ ${'a*- '.repeat(5)}`,
-      { counts: { ...NO_COUNTS, errors: 5, ...counts }, trigger: { type } as OutlierEvidence['trigger'] },
-      { deviation: 0, ...outlier },
-    );
+describe("Envoy's thresholds", () => {
+  const at = (counts: Partial<OutlierEvidence['counts']>, more: Partial<OutlierEvidence>, outlier = {}) =>
+    decisionAfter(times(5, 'a*-'), { counts: { ...NO_COUNTS, errors: 5, ...counts }, ...more }, outlier);
 
   it.each([
     [{ localErrors: 5 }, 'consecutive-local-errors'],
-    [{ localErrors: 4 }, undefined],
     [{ gatewayErrors: 5 }, 'consecutive-gateway-errors'],
-    [{ gatewayErrors: 4 }, undefined],
     [{ requests: 100, failures: 85 }, 'failure-ratio'],
-    [{ requests: 100, failures: 84 }, undefined],
-    [{ requests: 99, failures: 99 }, undefined],
-  ])('apply at %j: %s', (counts, rule) => {
-    expect(ruleAt(counts)).toEqual(rule ? { rule, action: 'eject' } : null);
+  ])('%j ejects a backend that is down, and otherwise awaits a trial or a retest', (counts, rule) => {
+    expect([DOWN, {}, ALONE].map((more) => at(counts, more))).toEqual([
+      `eject ${rule}`,
+      'none',
+      `test ${rule}`,
+    ]);
   });
 
-  it('name a low success rate', () => {
-    expect(ruleAt({ requests: 5 }, {}, 'low-success-rate')?.rule).toBe('success-rate');
+  it('eject without trials, but for few clients or before a fallback pool only after a retest', () => {
+    const ofOneClient = { counts: { ...NO_COUNTS, errors: 5, gatewayErrors: 5 } };
+    expect(decisionAfter(times(5, 'aX-'), ofOneClient, { deviation: 0 })).toBe(
+      'test consecutive-gateway-errors',
+    );
+    const actions = [{}, ALONE].map((more) => at({ gatewayErrors: 5 }, more, { deviation: 0 }));
+    expect(actions).toEqual(['eject consecutive-gateway-errors', 'test consecutive-gateway-errors']);
   });
 
-  it('eject nothing if maxEjectedRatio is 0', () => {
-    expect(ruleAt({ localErrors: 5 }, { maxEjectedRatio: 0 })?.action).toBe('keep');
+  it.each([
+    { localErrors: 4 },
+    { gatewayErrors: 4 },
+    { requests: 100, failures: 84 },
+    { requests: 99, failures: 99 },
+  ])('%j is too little', (counts) => expect(at(counts, DOWN)).toBe('none'));
+
+  it.each<[Partial<OutlierEvidence>, object, string]>([
+    [{ poolSize: 20, ejected: 1 }, {}, 'eject'],
+    [{ poolSize: 19, ejected: 1 }, { deviation: 0 }, 'keep'],
+    [{ peers: new Set() }, {}, 'keep-last'],
+    [{}, { maxEjectedRatio: 0 }, 'keep'],
+  ])('eject a tenth of the pool: %j with %j', (more, outlier, action) => {
+    expect(at({ localErrors: 5 }, { ...DOWN, ...more }, outlier)).toBe(`${action} consecutive-local-errors`);
   });
+});
+
+it('the parameters can turn off the skipping of silent backends in three ways', () => {
+  const given = [{}, { deviation: 0 }, { consecutiveGatewayErrors: 0 }, { maxEjectedRatio: 0 }];
+  expect(given.map((one) => skipsSilent(outlierSchema.parse(one)))).toEqual([true, false, false, false]);
 });

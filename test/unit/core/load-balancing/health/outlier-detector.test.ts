@@ -6,7 +6,7 @@ import {
   outcomeOfStatus,
 } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
 import type { OutlierParameters } from '../../../../../core/load-balancing/health/evidence.ts';
-import { lowOutliers, OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
+import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 
 const DEFAULTS: OutlierParameters = {
@@ -29,8 +29,9 @@ const OUTCOMES: Record<string, AttemptOutcome> = {
   e: 'edge-error',
 };
 
+/** Without trials, so that the thresholds decide alone. */
 function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}) {
-  const parameters = { ...DEFAULTS, ...more };
+  const parameters = { ...DEFAULTS, deviation: 0, ...more };
   const detector = new OutlierDetector(parameters, seededRandom(1));
   detector.reconfigure(parameters, backends, backends);
   const unusable = new Set<string>();
@@ -38,7 +39,14 @@ function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}
   const play = (backend: string, outcomes: string, nowMs = 0): string[] =>
     [...outcomes].flatMap((letter, index) =>
       detector
-        .record(backend, OUTCOMES[letter] ?? 'success', nowMs, (id) => !unusable.has(id))
+        .record(
+          backend,
+          OUTCOMES[letter] ?? 'success',
+          nowMs,
+          (id) => !unusable.has(id),
+          null,
+          'gl'.includes(letter),
+        )
         .map(({ backend: found, cause, ejectedUntil }) =>
           ejectedUntil === null ? `${index}:${found}:${cause}:kept` : `${index}:${found}:${cause}`,
         ),
@@ -77,84 +85,6 @@ it.each([
   expect(untilAfter('server-error', 'p', forMs)).toBe(2 * forMs);
   untilAfter('success', 'p', 2 * forMs);
   expect(untilAfter('server-error', 'p', 2 * forMs)).toBeNull();
-});
-
-describe('a pool whose probes pass', () => {
-  let clients = 0;
-  const requested =
-    (url: string, method = 'GET') =>
-    () => ({
-      client: `client ${clients++}`,
-      pin: '',
-      method,
-      target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
-    });
-
-  /** `requests`: "backend URL letter [method]", played in turn, `rounds` times. Retests fail. Returns the backends that are ejected. */
-  function ejectedAfter(rounds: number, ...requests: string[]): string[] {
-    const { detector, until } = pool(['a', 'b']);
-    detector.reconfigure(DEFAULTS, ['a', 'b'], ['a', 'b'], { hasFallback: true, hasProbes: true });
-    for (const request of Array.from({ length: rounds }, () => requests).flat()) {
-      const [backend = '', url = '', letter = '', method] = request.split(' ');
-      const [found] = detector.record(
-        backend,
-        OUTCOMES[letter] ?? 'success',
-        0,
-        () => true,
-        requested(url, method),
-      );
-      if (found?.action === 'test') detector.recordTestFailed(backend, 0, () => true);
-    }
-    return ['a', 'b'].filter((backend) => until(backend, 0) !== null);
-  }
-  const onBoth = (paths: string, letter: string) =>
-    [...paths].flatMap((path) => [`a /${path} ${letter}`, `b /${path} ${letter}`]);
-
-  it.each(['g', 'l', '5'])(
-    'keeps its backends while up to four paths fail, and ejects them at five: %s',
-    { tags: 'slow' },
-    (letter) => {
-      expect(ejectedAfter(200, ...onBoth('vwxy', letter))).toEqual([]);
-      expect(ejectedAfter(200, ...onBoth('vwxyz', letter))).toEqual(['a', 'b']);
-    },
-  );
-
-  it('ejects at the fifth failure a backend whose one path another backend serves', () => {
-    expect(ejectedAfter(4, 'a / g', 'b / .')).toEqual([]);
-    expect(ejectedAfter(5, 'a / g', 'b / .')).toEqual(['a']);
-  });
-
-  it('takes only the same method and query for the same request, and queries not for many paths', () => {
-    expect(ejectedAfter(20, 'a /?s=bad g', 'b / .')).toEqual([]);
-    expect(ejectedAfter(20, 'a / g POST', 'b / .')).toEqual([]);
-    const queries = [...'1234567'].map((n) => `a /?p=${n} g`);
-    expect(ejectedAfter(20, ...queries)).toEqual([]);
-    expect(ejectedAfter(2, ...queries, 'b /?p=7 .')).toEqual(['a']);
-  });
-
-  it('keeps a backend whose path only an ejected one has served', () => {
-    const ejectingA = ['a /y g', 'b /y .', ...Array(4).fill('a /y g')];
-    expect(ejectedAfter(1, 'b /x g', 'a /x .', ...ejectingA, ...Array(9).fill('b /x g'))).toEqual(['a']);
-  });
-
-  it('does not add failures before a success to a streak', () => {
-    const sporadic = [...'ghij'].flatMap((path) => [`a /${path} g`, 'a / .']);
-    expect(ejectedAfter(1, ...sporadic, ...Array(10).fill('a /x g'))).toEqual([]);
-  });
-
-  it('does not take one path for a low success rate', () => {
-    const ids = [...'abcde'];
-    const isEjected = (paths: number): boolean => {
-      const { detector, until } = pool(ids);
-      for (let i = 0; i < 200; i++) {
-        for (const id of ids) detector.record(id, 'success', 0, () => true, requested('/'));
-        detector.record('a', 'server-error', 0, () => true, requested(`/v${i % paths}`));
-      }
-      detector.record('b', 'success', 10_000, () => true, requested('/'));
-      return until('a', 10_000) !== null;
-    };
-    expect([isEjected(1), isEjected(5)]).toEqual([false, true]);
-  });
 });
 
 describe('a pool with a fallback', () => {
@@ -232,46 +162,15 @@ describe('the ratio of failures', () => {
 
   it('starts again with every interval', () => {
     const { play } = pool(['a', 'b'], loose);
-    play('a', '5'.repeat(99), 0);
-    expect(play('a', '5'.repeat(99), 10_000)).toEqual([]);
-    expect(play('a', '5', 19_999)).toEqual(['0:a:failure-ratio']);
+    play('a', 'g'.repeat(99), 0);
+    expect(play('a', 'g'.repeat(99), 10_000)).toEqual([]);
+    expect(play('a', 'g', 19_999)).toEqual(['0:a:failure-ratio']);
   });
 
   it('does not count errors that the edge itself caused', () => {
     const { play } = pool(['a', 'b'], loose);
     expect(play('a', 'e'.repeat(1_000))).toEqual([]);
     expect(play('a', 'g'.repeat(99))).toEqual([]);
-  });
-});
-
-describe('the success rate compared to the other backends', () => {
-  it('ejects one of five backends that is much worse, at the end of the interval', () => {
-    const { play } = pool(['a', 'b', 'c', 'd', 'e']);
-    for (const id of ['b', 'c', 'd', 'e']) expect(play(id, '.'.repeat(100), 0)).toEqual([]);
-    expect(play('a', '5..'.repeat(40), 0)).toEqual([]);
-    expect(play('b', '.', 9_999)).toEqual([]);
-    expect(play('b', '.', 10_000)).toEqual(['0:a:success-rate']);
-  });
-
-  it('is ignored with fewer than five backends or too few requests', () => {
-    const four = pool(['a', 'b', 'c', 'd']);
-    for (const id of ['b', 'c', 'd']) four.play(id, '.'.repeat(100));
-    four.play('a', '5..'.repeat(40));
-    expect(four.play('b', '.', 10_000)).toEqual([]);
-    const quiet = pool(['a', 'b', 'c', 'd', 'e']);
-    for (const id of ['b', 'c', 'd', 'e']) quiet.play(id, '.'.repeat(99));
-    quiet.play('a', '5..'.repeat(40));
-    expect(quiet.play('b', '.', 10_000)).toEqual([]);
-  });
-
-  it('ejects no backend if all are equal', () => {
-    expect(lowOutliers(new Map([...'abcdef'].map((id) => [id, 0.5])), 1.9)).toEqual([]);
-  });
-
-  it('can eject one of five with 1.9 σ, and none with more than 2', () => {
-    const rates = new Map([...'abcde'].map((id) => [id, id === 'a' ? 0.5 : 1]));
-    expect(lowOutliers(rates, 1.9)).toEqual(['a']);
-    expect(lowOutliers(rates, 2.01)).toEqual([]);
   });
 });
 
@@ -438,17 +337,8 @@ describe('what is known of a backend', () => {
     ['server-error', true],
     ['gateway-error', false],
   ] as const)('includes the kind of error, whose rule may be off: %s', (outcome, isEjected) => {
-    const { detector, until } = pool(['a', 'b'], { consecutiveGatewayErrors: 0 });
-    for (const name of 'ghijklmn') detector.record('a', outcome, 0, all, page(name));
+    const { detector, until } = pool(['a', 'b'], { consecutiveGatewayErrors: 0, deviation: 1 });
+    for (const name of 'ghijklmn') detector.record('a', outcome, 0, all, page(name), true);
     expect(until('a', 0) !== null).toBe(isEjected);
-  });
-
-  it.each([
-    [1.9, ['0:a:success-rate']],
-    [0, []],
-  ])('is compared after an interval with a deviation of %d: %j', (deviation, found) => {
-    const { play } = pool([...'abcde'], { deviation, minRequests: 2 });
-    for (const id of 'abcde') play(id, id === 'a' ? '.5' : '..');
-    expect(play('b', '.', 10_000)).toEqual(found);
   });
 });

@@ -2,7 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { outlierSchema } from '../../../../../core/config/schema/outlier-schema.ts';
 import { outcomeOfStatus } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
+import { keysOf, type Requested } from '../../../../../core/load-balancing/health/attempt-log.ts';
 import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
+import { covers } from '../../../../../core/load-balancing/health/trial.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 import { hashKey } from '../../../../../core/ring/key-hash.ts';
 
@@ -19,12 +21,28 @@ interface Site {
   readonly backends?: number;
   readonly requests?: number;
   readonly gapMs?: number;
-  readonly hasProbes?: boolean;
   readonly hasFallback?: boolean;
   readonly outlier?: object;
 }
 
 const slug = (n: number) => `/${String(n).replace(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}`;
+
+/** As in worker/data-plane/attempts/steer.ts. */
+function steered(
+  detector: OutlierDetector,
+  own: string,
+  usable: string[],
+  requested: Requested,
+  nowMs: number,
+) {
+  const trial = detector.trialOf(own, nowMs);
+  const peers = usable.filter((id) => id !== own);
+  if (!trial || peers.length === 0 || !covers(trial[requested.pin ? 'strict' : 'free'], keysOf(requested)))
+    return { backend: own };
+  const failing = detector.failing();
+  const peer = peers.find((id) => !failing.has(id)) ?? peers[nowMs % peers.length] ?? own;
+  return { backend: detector.isPeersTurn(own) ? peer : own, trialOf: own };
+}
 
 function play(site: Site) {
   const {
@@ -38,7 +56,7 @@ function play(site: Site) {
   const parameters = outlierSchema.parse(site.outlier ?? {});
   const random = seededRandom(1);
   const detector = new OutlierDetector(parameters, random);
-  detector.reconfigure(parameters, ids, ids, { hasProbes: true, ...site });
+  detector.reconfigure(parameters, ids, ids, site);
   const ejected = new Set<string>();
   let [failures, failuresUntilEjection, ejections] = [0, 0, 0];
   for (let n = 0; n < requests; n++) {
@@ -47,29 +65,28 @@ function play(site: Site) {
       .slice(n % (site.canaryEvery ?? 1) === 0 ? 0 : 1)
       .filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
     const pin = site.hashBy ? { url, client, tenant: client.replace(/ .*/, '') }[site.hashBy] : '';
-    const backend = usable[site.hasStandby ? 0 : (pin === '' ? n : hashKey(pin) >>> 0) % usable.length];
-    if (backend === undefined) continue;
+    const own = usable[site.hasStandby ? 0 : (pin === '' ? n : hashKey(pin) >>> 0) % usable.length];
+    if (own === undefined) continue;
+    const target = { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` };
+    const requested = { method: 'GET', client, pin, target };
+    const { backend, trialOf } = steered(detector, own, usable, requested, n * gapMs);
     const status = statusOf(backend, url, client, random.next());
     if (status >= 500) failures++;
     if (ejected.size === 0) failuresUntilEjection = failures;
-    const requested = {
-      method: 'GET',
-      client,
-      pin,
-      target: { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` },
-    };
-    const outcome = outcomeOfStatus(status);
-    // Retests fail, so only the comparison can spare a backend.
     const found = detector
       .record(
         backend,
-        outcome,
+        outcomeOfStatus(status),
         n * gapMs,
         () => true,
         () => requested,
+        false,
+        { trialOf },
       )
       .flatMap((one) =>
-        one.action === 'test' ? detector.recordTestFailed(backend, n * gapMs, () => true) : one,
+        one.action === 'test' && statusOf(backend, '/', 'retest', 1) >= 500
+          ? detector.recordTestFailed(backend, n * gapMs, () => true)
+          : one,
       );
     for (const one of found)
       if (one.ejectedUntil !== null) {
@@ -83,10 +100,9 @@ function play(site: Site) {
 const firstIsBroken: Site['statusOf'] = (backend) => (backend === 'b0' ? 500 : 200);
 
 describe('a backend that answers 500', () => {
-  it.each<[string, Partial<Site>]>([
+  it.each<[string, Partial<Site>, failuresMax?: number]>([
     ['at ten requests a minute', {}],
     ['at a thousand a second', { gapMs: 1 }],
-    ['without probes', { hasProbes: false }],
     ['with one peer', { backends: 2 }],
     ['among 100', { backends: 100, requests: 1_000 }],
     ['as a canary with little traffic', { canaryEvery: 300, requests: 3_000 }],
@@ -95,14 +111,14 @@ describe('a backend that answers 500', () => {
     ['for URLs that differ in the query', { urlOf: (n) => `/?p=${n}` }],
     ['when URLs are hashed', { hashBy: 'url' }],
     ['when clients are sticky', { hashBy: 'client' }],
-    ['when only a few clients are sticky', { hashBy: 'client', clientOf: (n) => `client ${n % 15}` }],
-    ['beside an idle standby', { hasStandby: true }],
-    ['beside a standby, with one client', { hasStandby: true, clientOf: () => 'curl' }],
+    ['when only a few clients are sticky', { hashBy: 'client', clientOf: (n) => `client ${n % 15}` }, 25],
+    ['beside an idle standby', { hasStandby: true }, 10],
+    ['beside a standby, with one client', { hasStandby: true, clientOf: () => 'curl' }, 10],
     ['beside a fallback pool', { backends: 1, hasFallback: true }],
-  ])('is ejected after a few failures %s', (_, site) => {
+  ])('is ejected after a few failures %s', (_, site, failuresMax = 8) => {
     const { ejected, failuresUntilEjection } = play({ statusOf: firstIsBroken, ...site });
     expect(ejected).toEqual(['b0']);
-    expect(failuresUntilEjection).toBeLessThanOrEqual(8);
+    expect(failuresUntilEjection).toBeLessThanOrEqual(failuresMax);
   });
 
   it('stays out of the pool for most of an hour with little traffic', () => {
@@ -129,14 +145,14 @@ describe('a backend that answers 500', () => {
       };
       const { ejected, failures } = play(site);
       expect(ejected).toEqual(['b0', 'b1', 'b2']);
-      expect(failures).toBeLessThanOrEqual(24);
+      expect(failures).toBeLessThanOrEqual(30);
       const ejectedWith = (maxEjectedRatio: number) =>
         play({ ...site, outlier: { maxEjectedRatio } }).ejected.length;
       expect([0.1, 0.5].map(ejectedWith)).toEqual([1, 2]);
     },
   );
 
-  it('gives way to a standby for a single endpoint only if the pool has served no other', {
+  it('gives way to a standby for a single endpoint, whatever else it has served', {
     tags: 'slow',
   }, () => {
     const ejectedAfter = (first: string) => {
@@ -144,12 +160,13 @@ describe('a backend that answers 500', () => {
       const statusOf = (backend: string) => (backend === 'b0' && ++n > 3 ? 500 : 200);
       return play({ statusOf, hasStandby: true, urlOf: (i) => (i === 0 ? first : '/graphql') }).ejected;
     };
-    expect(['/graphql', '/'].map(ejectedAfter)).toEqual([['b0'], []]);
+    expect(['/graphql', '/'].map(ejectedAfter)).toEqual([['b0'], ['b0']]);
   });
 
   it('is ejected if all clients have one hash key, as behind a proxy', () => {
-    const site = { statusOf: () => 500, hashBy: 'tenant', requests: 8 } as const;
-    expect(play(site).ejected).toHaveLength(1);
+    const broken = `b${(hashKey('client') >>> 0) % 3}`;
+    const statusOf = (backend: string) => (backend === broken ? 500 : 200);
+    expect(play({ statusOf, hashBy: 'tenant', requests: 24 }).ejected).toEqual([broken]);
   });
 
   it.each([{ deviation: 0 }, { maxEjectedRatio: 0 }, { consecutiveGatewayErrors: 1_000 }])(
@@ -163,20 +180,15 @@ describe('a backend that answers 500', () => {
 describe('no backend is ejected', () => {
   const broken = (status: number) => (_: string, url: string) => (url.startsWith('/broken') ? status : 200);
 
-  it.each([500, 503].flatMap((status) => [true, false].map((hasProbes) => [status, hasProbes] as const)))(
-    'for a URL that gets %i from all, with probes: %s',
-    { tags: 'slow' },
-    (status, hasProbes) => {
-      const sites: Partial<Site>[] = [
-        { urlOf: () => '/broken' },
-        { urlOf: (n) => `/broken/${n}` },
-        { urlOf: (n) => `/broken/${n}`, gapMs: 1 },
-        { urlOf: (n, chance) => (chance < 0.7 ? `/broken/${n}` : slug(n)), hasFallback: true },
-      ];
-      for (const site of sites)
-        expect(play({ statusOf: broken(status), hasProbes, ...site }).ejected).toEqual([]);
-    },
-  );
+  it.each([500, 503])('for a URL that gets %i from all', { tags: 'slow' }, (status) => {
+    const sites: Partial<Site>[] = [
+      { urlOf: () => '/broken' },
+      { urlOf: (n) => `/broken/${n}` },
+      { urlOf: (n) => `/broken/${n}`, gapMs: 1 },
+      { urlOf: (n, chance) => (chance < 0.7 ? `/broken/${n}` : slug(n)), hasFallback: true },
+    ];
+    for (const site of sites) expect(play({ statusOf: broken(status), ...site }).ejected).toEqual([]);
+  });
 
   it.each<[string, Partial<Site>]>([
     ['round robin', { urlOf: (n) => (n % 3 === 0 ? `/broken/${n}` : slug(n)) }],
@@ -185,11 +197,9 @@ describe('no backend is ejected', () => {
     expect(play({ statusOf: broken(500), ...site })).toMatchObject({ ejected: [], failures: 200 });
   });
 
-  it('if a hashed URL is most of the traffic of a busy pool without probes', () => {
+  it('if a hashed URL is most of the traffic of a busy pool', () => {
     const urlOf = (n: number) => (n % 10 === 0 ? slug(n) : '/broken');
-    expect(play({ statusOf: broken(500), urlOf, hashBy: 'url', gapMs: 1, hasProbes: false }).ejected).toEqual(
-      [],
-    );
+    expect(play({ statusOf: broken(500), urlOf, hashBy: 'url', gapMs: 1 }).ejected).toEqual([]);
   });
 
   it('for sticky clients that every backend would fail', () => {
@@ -206,17 +216,16 @@ describe('no backend is ejected', () => {
     const clientOf = (n: number) => (n < 10 || n % 50 === 0 ? `other${n}` : limited(n));
     for (const status of [500, 503]) {
       const statusOf: Site['statusOf'] = (_, __, client) => (client.startsWith('limited') ? status : 200);
-      for (const hasProbes of [true, false])
-        expect(play({ ...site, statusOf, clientOf, hasProbes, gapMs: 1, requests: 700 }).ejected).toEqual([]);
+      expect(play({ ...site, statusOf, clientOf, gapMs: 1, requests: 700 }).ejected).toEqual([]);
     }
   });
 
   it.each([0.3, 0.6, 0.9])(
-    'but the first, in an overloaded pool that fails %f of its requests',
+    'in an overloaded pool that fails %f of its requests',
     { tags: 'slow' },
     (ratio) => {
       const statusOf: Site['statusOf'] = (_, __, ___, chance) => (chance < ratio ? 503 : 200);
-      expect(play({ statusOf, backends: 6, requests: 3_000, gapMs: 1 }).ejected).toHaveLength(1);
+      expect(play({ statusOf, backends: 6, requests: 3_000, gapMs: 1 }).ejected).toEqual([]);
     },
   );
 
@@ -238,13 +247,13 @@ describe('no backend is ejected', () => {
     let n = 0;
     const statusOf = (backend: string) => {
       if (backend !== 'b0') return 200;
-      return ++n <= 5 ? 503 : n === 10 ? 500 : 200;
+      return ++n <= 6 ? 503 : n === 10 ? 500 : 200;
     };
-    expect(play({ statusOf })).toMatchObject({ failures: 6, ejections: 1 });
+    expect(play({ statusOf })).toMatchObject({ failures: 7, ejections: 1 });
   });
 
-  it('unless they all fail without probes, serve nothing else, and have a fallback pool', () => {
-    const site = { statusOf: () => 503, urlOf: () => '/', hasProbes: false, hasFallback: true, gapMs: 1 };
+  it('unless they all fail, serve nothing else, and have a fallback pool', () => {
+    const site = { statusOf: () => 503, urlOf: () => '/', hasFallback: true, gapMs: 1 };
     expect(play(site).ejected).toEqual(['b0', 'b1', 'b2']);
   });
 });

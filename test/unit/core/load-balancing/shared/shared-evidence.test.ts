@@ -22,7 +22,7 @@ function pool(ids = 'abc', outlier = {}) {
   const parameters = outlierSchema.parse(outlier);
   const outliers = new SharedOutliers();
   let n = 0;
-  /** Each step is a backend and its outcomes. Each of those has its own client, URL, isolate and data center. */
+  /** Each step is a backend and its outcomes. Each of those has its own client, URL, isolate and data center. A "-" is a timeout, unless it `isOwnError`. */
   function report(
     steps: string,
     afterMs = 0,
@@ -33,13 +33,12 @@ function pool(ids = 'abc', outlier = {}) {
       for (const sign of signs) {
         const own = {
           path: ++n,
-          section: n,
           endpoint: 1_000 + n,
           request: 2_000 + n,
           client: 3_000 + n,
           dataCenter: `${n}`,
         };
-        const keys = { ...own, pin: null, isSafe: true, isOwnError: true, ...same };
+        const keys = { ...own, pin: null, isOwnError: false, ...same };
         const outcome = OUTCOMES[sign as keyof typeof OUTCOMES];
         outliers.record(
           [{ pool: 'web', backend, outcome, keys, ageMs: 0, ...more }],
@@ -115,8 +114,8 @@ describe('a suspect', () => {
 describe('an ejection', () => {
   it('names its cause and evidence, and is repeated for longer after two more failures', () => {
     const { outliers, report } = pool();
-    report('a-+-----', 0, { dataCenter: 'X' });
-    const evidence = { failures: 6, clients: 6, urls: 6, isolates: 6, dataCenters: 1 };
+    report('a-+-----');
+    const evidence = { failures: 6, clients: 6, urls: 6, isolates: 6, dataCenters: 6 };
     expect(outliers.ejections()).toEqual([
       [
         'a',
@@ -170,15 +169,25 @@ describe('an ejection', () => {
   });
 
   it.each([
-    [4, { section: 0 }, ''],
-    [4, { section: 0, isOwnError: false }, 'a'],
-    [5, { section: 0 }, 'a'],
-    [4, { section: 0, path: 0, endpoint: 0 }, ''],
-    [5, { section: 0, path: 0, endpoint: 0 }, 'a'],
-  ])('beside an idle peer, after errors for %i clients with %j, is of "%s"', (clients, same, ejected) => {
-    const { report } = pool();
-    const after = Array.from({ length: 20 }, (_, n) => report('a-', 0, { ...same, client: n % clients }));
-    expect(after.at(-1)).toBe(ejected);
+    ['b+', 'a'],
+    ['b-', ''],
+  ])('for error statuses follows from a trial in which the peer has %s: "%s"', (ofPeer, ejected) => {
+    const { outliers, report, suspects } = pool();
+    const trials = () => outliers.trials(outlierSchema.parse({}), NOW).map(([backend]) => backend);
+    const status = { isOwnError: true };
+    expect([report('a--', 0, status), trials(), report('a-----', 0, status), trials()]).toEqual([
+      '',
+      [],
+      '',
+      ['a'],
+    ]);
+    expect(report(`a- ${ofPeer} `.repeat(6).trim(), 0, { ...status, trialOf: 'a' })).toBe(ejected);
+    // Its errors in the trial do not make the peer a suspect.
+    expect([trials(), suspects()]).toEqual([[], 'a']);
+    const trial = { requests: 6, failed: 6, peerRequests: 6, peerFailed: 0 };
+    expect(outliers.ejections()).toMatchObject(
+      ejected ? [['a', { rule: 'consecutive-gateway-errors', trial }]] : [],
+    );
   });
 
   it('for refused connections comes after ten seconds', () => {
@@ -192,7 +201,10 @@ describe('an ejection', () => {
     const { report } = pool('ab');
     report('b-+');
     report(`a${'+'.repeat(20)}-------`, 1, { isOwnError: false });
-    expect([report(`b${'-'.repeat(30)}`, 1, { dataCenter: 'X' }), report('b--', 1)]).toEqual(['a', '']);
+    expect([
+      report(`b${'-'.repeat(30)}`, 1, { dataCenter: 'X', isOwnError: true }),
+      report('b--', 1),
+    ]).toEqual(['a', '']);
   });
 
   it('needs a peer that has rarely failed meanwhile', () => {
@@ -210,17 +222,9 @@ describe('an ejection', () => {
     expect([report('a!', 10_000, {}, { keys: null }), report('a!', 10_000)]).toEqual(['', 'a']);
   });
 
-  it('of a second backend needs more errors than that of the first', () => {
-    const { report } = pool();
-    expect([report('a----- b-----'), report('b---')]).toEqual(['a', 'ab']);
-  });
-
-  it.each([
-    [{}, ''],
-    [{ path: 0 }, 'a'],
-  ])('ends if the last backend fails too, unless a URL is to blame: %j', (same, out) => {
+  it('ends if the last backend fails too', () => {
     const { report } = pool('ab');
-    expect([report('a-----'), report('b-----', 0, same)]).toEqual(['a', out]);
+    expect([report('a-----'), report('b-----')]).toEqual(['a', '']);
   });
 
   it.each([
@@ -243,7 +247,7 @@ describe('an ejection', () => {
   });
 });
 
-it("makes the evidence on a backend from its own reports and the pool's successes", () => {
+it('makes the evidence on a backend from its own reports', () => {
   const { members, watch, report } = pool('abcd');
   members.set('e', { ...MEMBER, isHealthy: false });
   report('a-+');
@@ -252,7 +256,6 @@ it("makes the evidence on a backend from its own reports and the pool's successe
   expect(evidenceOf('a', watch.attempts, members, ['c'], NOW + 2)).toMatchObject({
     trigger: { type: 'gateway-error', isDown: true },
     counts: { requests: 5, failures: 3, gatewayErrors: 2 },
-    served: { endpoint: [1_004, 1_005, 1_006], client: [3_002, 3_003, 3_006], pin: [7] },
     peers: new Set('bd'),
   });
 });
@@ -269,9 +272,9 @@ it.each<[string, boolean, ...[string, Partial<SharedKeys>?][]]>([
   ["one client's, and a fifth of the others'", true, ['a---', { client: 0 }], ['a-++++']],
   ["one client's, and a sixth of the others'", false, ['a---', { client: 0 }], ['a-+++++']],
   ["one URL's", false, ['a---', { request: 0 }]],
-  ['errors in the only data center', true, ['a---+', { dataCenter: 'X' }]],
+  ['errors in the only data center', true, ['a---+', { dataCenter: 'X', isOwnError: true }]],
   ['timeouts in the only data center', false, ['a---+', { dataCenter: 'X', isOwnError: false }]],
-  ['errors in one of two data centers', false, ['a---', { dataCenter: 'X' }], ['a+']],
+  ['errors in one of two data centers', false, ['a---', { dataCenter: 'X', isOwnError: true }], ['a+']],
 ])('takes failures for widespread if they are %s: %s', (_, expected, ...reports) => {
   const { watch, report } = pool();
   for (const [steps, same] of reports) report(steps, 0, same);
