@@ -150,7 +150,7 @@ const PROCESS_LOST = {
 /** By the `kind` of `process-overloaded`, if the supervisor has refused connections. */
 const SHORTAGES = new Map([
   ['descriptors', 'it had no file descriptors left for further connections'],
-  ['backlog', 'requests arrived faster than it could serve them'],
+  ['memory', 'it had no memory left for further connections'],
 ]);
 
 /** The event of a problem that only a check finds. */
@@ -607,22 +607,23 @@ export const CATALOGUE = {
   },
   'process-overloaded': {
     severity: 'warning',
-    when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s, or is full: `detail.kind` is then `descriptors` or `backlog`',
+    when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s, or is full: `detail.kind` is then `descriptors` or `memory`',
     message: ({ subject, lagMs, kind }: With<'lagMs' | 'kind'>) =>
       `${plain(subject)} was overloaded: ${SHORTAGES.get(kind) ?? `it lacked CPU time for 8 s or more, so each step of a request waited ${lagMs} ms`}`,
     repeats: 'by-subject',
     isFromHost: true,
     incident: {
       todo: (_subject: string, { kind }: { readonly kind: string }) =>
-        kind === 'descriptors'
-          ? `Look for a slow backend or a traffic surge, because both keep connections open. If you find neither, ${RAISE_DESCRIPTORS}`
+        SHORTAGES.has(kind)
+          ? 'Look for a slow backend, a traffic surge, or many streams and WebSockets, because all keep connections open. ' +
+            `To admit more, ${kind === 'memory' ? 'give the machine or its container more memory' : RAISE_DESCRIPTORS}`
           : 'Roundel itself is short of CPU time. Add cores or cache more, and limit concurrent requests in the ' +
             'proxy in front of it, as the example Caddyfile does',
     },
   },
   'connections-refused': {
     severity: 'error',
-    when: '`detail.count` new connections got 503, or a Redis error, because a process was [full](self-hosting.md#overload)',
+    when: '`detail.count` new connections got 503, or a Redis error, because every process was [full](self-hosting.md#overload)',
     message: ({ subject }: With<'count'>) =>
       `new connections were refused, because ${plain(subject)} was full`,
     repeats: 'by-type',
@@ -631,7 +632,8 @@ export const CATALOGUE = {
       subject: 'connections',
       requests: { effect: 'got 503 on a new connection', cause: 'full' },
       todo: () =>
-        'Open connections are still served. For the cause and the remedy, see the warning about the overloaded process',
+        'Open connections are still served. For the cause and the remedy, see the warning about the overloaded ' +
+        'process. PURGE and BAN requests were refused too, so send them again, or purge through the admin API',
     },
   },
   'clock-set-back': {

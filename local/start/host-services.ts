@@ -11,7 +11,7 @@ import { findBundle } from '../bundle/find-bundle.ts';
 import { openDashboard } from '../dashboard/own-dashboard.ts';
 import { DiskKeeper } from '../disk/disk-keeper.ts';
 import { serveDiskSpace } from '../disk/disk-service.ts';
-import { isAdmissionAvailable } from '../supervision/admission/is-available.ts';
+import { whyNoDiversion } from '../supervision/admission/diversion.ts';
 import type { EventPoster } from '../supervision/event-poster.ts';
 import { callersFolder } from '../support/repository.ts';
 import { type Generation, pathOf } from '../workerd/edge-processes.ts';
@@ -59,6 +59,8 @@ export async function startHostServices(
     Promise.race([accessLog?.close(), pause(FLUSH_TIMEOUT_MS)]),
   );
   checkDescriptorLimit(notify);
+  const whyUnprotected = options.plain ? 'it does not work in plain mode' : whyNoDiversion();
+  if (whyUnprotected !== null) notify(`warning: overload protection is off, because ${whyUnprotected}`);
   // Early, since the first workerd waits for it.
   startGuard();
   undoAtExit.push(stopGuard);
@@ -102,7 +104,7 @@ export async function startHostServices(
       ROUNDEL_ADMIN_TOKEN: adminToken,
       ROUNDEL_DASHBOARD_URL: dashboard.url,
       ROUNDEL_HEARTBEAT_KEY: randomUUID(),
-      ...(!options.plain && (await isAdmissionAvailable()) ? { ROUNDEL_ADMISSION: 'yes' } : {}),
+      ...(whyUnprotected === null ? { ROUNDEL_ADMISSION: 'yes' } : { ROUNDEL_NO_ADMISSION: whyUnprotected }),
       ...(member ? {} : { ROUNDEL_CORRUPTION_KEY: randomUUID() }),
       ...(accessLog ? { ROUNDEL_ACCESS_LOG: 'all' } : {}),
     },

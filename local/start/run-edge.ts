@@ -60,7 +60,7 @@ export async function superviseEdge(
     notify,
     drainSeconds,
     isInCluster: !!member,
-    isMemberReady: () => member?.monitor.status().notReady === undefined,
+    hasAdmission: 'ROUNDEL_ADMISSION' in services.serving.variables,
   });
   undo.push(() => drain(supervisor, drainSeconds, context, member));
   await Promise.all([supervisor.start(), services.diskKeeper.finishResets()]);

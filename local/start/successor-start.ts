@@ -50,9 +50,9 @@ export async function successorStart(
   });
   const secrets = old.config ? await secretsOf(old.config, old.variables) : null;
   const borrowed = secrets ? secretsToBorrow({ ...secrets, wanted: [] }) : {};
-  if (!canCallOnSockets())
+  if (!canCallOnSockets)
     warn(
-      'warning: without Linux and perl, a restart can fail the requests of connections that open just then',
+      'warning: without Linux and node:ffi, a restart can fail the requests of connections that open just then',
     );
   const running = { ...plan, variables: { ...plan.variables, ...borrowed } };
   const services = await startHostServices(running, generation, context, {

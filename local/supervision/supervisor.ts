@@ -1,6 +1,6 @@
 // Supervises the workerd processes of a self-hosted server. It restarts those that crash or hang, all of them after the
 // clock was set back, and the one with the Durable Objects to check a damaged database file. It drains them at
-// shutdown, before a restart for the clock, and when a successor takes over. While one is full, it refuses connections.
+// shutdown, before a restart for the clock, and when a successor takes over. While all are full, it refuses connections.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HEARTBEAT_INTERVAL_MS } from '../../core/support/overload/process-lag.ts';
 import { formatDuration } from '../../core/support/text/sentences.ts';
@@ -27,8 +27,8 @@ export interface SupervisorOptions {
   readonly drainSeconds: number;
   /** The first process is a member of a cluster. */
   readonly isInCluster?: boolean;
-  /** Whether the cluster's readiness probe would pass. The supervisor answers that probe while the server is full. */
-  readonly isMemberReady?: () => boolean;
+  /** The system can divert connections from a full process. */
+  readonly hasAdmission?: boolean;
   /** Waits before a restart. Default: a timer. */
   readonly pause?: (ms: number) => Promise<void>;
 }
@@ -72,21 +72,19 @@ export class Supervisor {
   /** Called after each attempt to start the first process again. */
   #onFirstStarted = () => {};
   #isHandlingFiles = false;
-  readonly #admission: Admission;
+  readonly #admission: Admission | null;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    this.#admission = new Admission({
-      ...options,
-      isReady: () => options.lifecycle.state !== 'stopping' && (options.isMemberReady?.() ?? true),
-      ping: ({ heartbeat }) => new Heartbeat(heartbeat).ping(),
-    });
+    // In a cluster, other servers may have room. A single server's proxy would only stop sending to it.
+    const isReady = () => !options.isInCluster && options.lifecycle.state !== 'stopping';
+    this.#admission = options.hasAdmission ? new Admission({ ...options, isReady }) : null;
     this.#hasObjectsProcess = options.edge.processes[0]?.first.ports.length === 0;
   }
 
   async start(): Promise<void> {
     setInterval(() => this.#check(), HEARTBEAT_INTERVAL_MS).unref();
-    void this.#admission.run();
+    void this.#admission?.run();
     await Promise.all(this.#options.edge.processes.map((served, number) => this.#supervise(served, number)));
     this.#wakeObjects();
     void this.#handleDamagedFiles();
@@ -97,7 +95,7 @@ export class Supervisor {
    * the others' connections to it count as requests. A member of a cluster would not wait for them, so it is left to `handOver`.
    */
   async drain(): Promise<void> {
-    this.#admission.stop();
+    this.#admission?.stop();
     const member = this.#options.isInCluster ? this.#watched.get(0) : undefined;
     const draining = [...this.#watched.values(), ...this.#leaving].filter((one) => one !== member);
     await Promise.all([...draining.map((one) => end(one, 'drain')), this.#drainedForClock]);
@@ -122,7 +120,6 @@ export class Supervisor {
       throw new Error('a workerd process has crashed, and is not running again yet');
     if (lifecycle.dispatch('successor-prepared') !== 'release')
       throw new Error(`the server is ${lifecycle.state}`);
-    edge.handover.deferAccepts();
     // A stand-in's connection keeps the first from exiting, so elsewhere nothing would show that its clients are gone.
     if (first.servesClients && process.platform === 'linux') {
       const standIn = await edge.startStandIn();
@@ -166,7 +163,7 @@ export class Supervisor {
   /** Leaves new connections to the successor. Resolves when the processes know it. */
   async retire(): Promise<void> {
     if (this.#options.lifecycle.dispatch('successor-ready') !== 'retire') return;
-    this.#admission.stop();
+    this.#admission?.stop();
     this.#options.edge.handover.detachSockets();
     await Promise.all([...this.#watched.values(), ...this.#leaving].map(leave));
   }

@@ -6,7 +6,7 @@ import type { RequestListener } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 
-export const { createServer, request } = createRequire(import.meta.url)(
+export const { Agent, createServer, request } = createRequire(import.meta.url)(
   'node:http',
 ) as typeof import('node:http');
 

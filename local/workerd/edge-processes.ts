@@ -17,7 +17,7 @@ import {
   replaceUnixSocket,
   type SharedSocket,
 } from './shared-port.ts';
-import { deferAccept } from './socket-calls.ts';
+import { setListenerOptions } from './socket-calls.ts';
 import type { StateFolder } from './state-folder.ts';
 import { redisSocketName, socketName, type WorkerdConfigInput, workerdConfig } from './workerd-config.ts';
 
@@ -148,6 +148,8 @@ export class EdgeProcesses {
     const ownRedis = isPlain && this.#redisPort !== undefined ? [addressOf(this.#redisPort)] : null;
     try {
       if (!isPlain && !this.#kept.delete(process)) await this.#open(process, sockets);
+      // Here, so that the sockets of a predecessor get them too.
+      for (const [name, { fd }] of Object.entries(sockets)) if (name !== GATEWAY) setListenerOptions(fd);
       this.#removeSockets(process, !(GATEWAY in sockets));
       overwriteFile(
         configFile,
@@ -206,13 +208,6 @@ export class EdgeProcesses {
       (i) => socketName(0, i),
       await (isShared ? this.#openShared() : openExclusiveSockets(host, this.#ports[0] ?? 0)),
     );
-  }
-
-  /** A drain closes an accepted connection whose first request is still on its way, so such ones must stay in the kernel. */
-  deferAccepts(): void {
-    for (const sockets of this.#sockets.values())
-      for (const [name, { fd, isOpen }] of Object.entries(sockets))
-        if (isOpen && name.startsWith(socketName(0))) deferAccept(fd);
   }
 
   /** The processes that accept clients on sockets of this supervisor, and the first one, which accepts their calls. */

@@ -1,7 +1,8 @@
-// Inspects other processes by PID (command line, parent, CPU activity, descriptors), to detect hung, orphaned and full
+// Inspects other processes by PID (command line, parent, CPU activity, descriptors, memory), to detect hung, orphaned and full
 // ones. It reads /proc on Linux, and runs PowerShell on Windows and ps elsewhere.
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { totalmem } from 'node:os';
 
 /** Command line of a running process; null when there is none (a zombie counts as none). */
 export function commandOf(pid: number): string | null {
@@ -46,6 +47,18 @@ export function descriptorLimit(): number {
     return Number(/open files +(\d+)/.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1] ?? Infinity);
   } catch {
     return Infinity;
+  }
+}
+
+/** The memory of the machine, or the lower limit of this process's container or service; in bytes. */
+export const memoryLimit = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem());
+
+/** The bytes of a process that the kernel cannot drop, unlike those of files. 0 without /proc, or if it has exited. */
+export function memoryOf(pid: number): number {
+  try {
+    return 1_024 * Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0);
+  } catch {
+    return 0;
   }
 }
 

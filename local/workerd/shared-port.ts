@@ -4,15 +4,15 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { fstatSync, renameSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server } from 'node:net';
-import { queuedMaxOf } from '../../core/support/overload/descriptor-budget.ts';
+import { connectionsMaxOf } from '../../core/support/overload/connection-budget.ts';
 import { duplicate, type SocketHandle, withoutAccepting } from './guard.ts';
 import { descriptorLimit } from './process-table.ts';
 
 /**
  * The kernel caps it at its own maximum. Node's default of 511 drops connections in a spike. workerd accepts a whole
- * queue at once, so that must fit its descriptors.
+ * queue at once, so that must fit its descriptors. The kernel keeps as many connections that have sent nothing yet.
  */
-const BACKLOG = Math.min(65_535, queuedMaxOf(descriptorLimit()));
+const BACKLOG = Math.min(65_535, connectionsMaxOf(descriptorLimit()));
 
 /** There the supervisor shares every port while it refuses connections (local/supervision/admission/diversion.ts). */
 const CAN_DIVERT = process.platform === 'linux';

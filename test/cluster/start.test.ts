@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { findBundle } from '../../local/bundle/find-bundle.ts';
+import { callEdge } from '../../local/workerd/call-edge.ts';
 import { commandOf } from '../../local/workerd/process-table.ts';
 import { reservePort } from '../../tools/bench/harness/reserve-port.ts';
 import { temporaryFolder } from '../../tools/bench/harness/temporary-folder.ts';
@@ -15,6 +16,7 @@ import { type Store, startStore, storeVariables } from '../../tools/bench/tortur
 import { SLOWLY } from '../support/cluster/cluster-checks.ts';
 import { processesOfGroup } from '../support/local/processes-of-group.ts';
 import { roundelAt } from '../support/local/roundel-command.ts';
+import { openConnection } from '../support/local/service.ts';
 import { endAllStarts, runStart, type StartCommand } from '../support/local/start-command.ts';
 import { listen, startLocalServer } from '../support/origins/local-server.ts';
 import { programPath } from '../support/programs/program-path.ts';
@@ -232,4 +234,21 @@ it('names a wrong clock and an expired token, and waits if it has joined before,
   await waitUntil(() => /clock.*keeps trying/.test(second.stderr()));
   fault = null;
   await second.ready();
+});
+
+it('fails its readiness probe while it is full, and passes it again afterwards', async () => {
+  const preload = new URL('../support/local/small-memory.mjs', import.meta.url);
+  const server = await startServer({ env: { NODE_OPTIONS: `--import=${preload}`, TEST_MEMORY_BYTES: '1' } });
+  const port = Number(new URL((await server.ready()).url).port);
+  const probe = async () =>
+    (await callEdge({ host: '127.0.0.1', port, path: '/_roundel/ready', timeoutMs: 120_000 })).status;
+  await waitUntil(async () => (await probe()) === 200);
+  const crowd: Awaited<ReturnType<typeof openConnection>>[] = [];
+  await waitUntil(async () => {
+    for (let i = 0; i < 16; i++) crowd.push(await openConnection(port, 'GET /'));
+    return (await probe()) === 503;
+  });
+  for (const { socket } of crowd) socket.destroy();
+  await waitUntil(async () => (await probe()) === 200);
+  await stopAtOnce(server);
 });

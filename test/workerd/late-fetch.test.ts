@@ -27,6 +27,7 @@ it('stores nothing and adds nothing, and its own client gets the rest from the n
     executionCtx: { waitUntil: (promise: Promise<unknown>) => void work.push(promise) } as ExecutionContext,
     signal: new AbortController().signal,
     idleMs: 600_000,
+    watchClose: () => () => {},
     onPaused() {},
     onTruncated() {},
     resume: async () => null,

@@ -4,7 +4,7 @@ import { fetchOrigin } from './attempts/fetch-origin.ts';
 import { mirror } from './attempts/mirror.ts';
 import { selectPool } from './attempts/select-pool.ts';
 import { recipientOf } from './cache/coalescing/resume-body.ts';
-import { invalidate } from './cache/fill/invalidate.ts';
+import { invalidate, invalidateIfCancelled } from './cache/fill/invalidate.ts';
 import { gatherBody } from './relay/gather-body.ts';
 import { relayResponse } from './relay/relay-response.ts';
 import { streamBody } from './relay/stream-body.ts';
@@ -20,7 +20,7 @@ export const serveFromOrigin: MissHandler = async (ctx, cached, slicing) => {
   mirror(ctx);
   // Picks a backend, and retries.
   const origin = await fetchOrigin(ctx, pool, ctx.fields);
-  if (origin.type === 'failed') return origin.error;
+  if (origin.type === 'failed') return await invalidateIfCancelled(ctx).then(() => origin.error);
   // A successful write purges its URL, which another route may cache.
   await invalidate(ctx, origin);
   const gathered = await gatherBody(ctx.request.method, origin);

@@ -5,7 +5,7 @@ import { selectPool } from './attempts/select-pool.ts';
 import type { Miss } from './cache/cache-result.ts';
 import { holdLease } from './cache/coalescing/lease.ts';
 import { startBackgroundFill } from './cache/fill/background-fill.ts';
-import { invalidate } from './cache/fill/invalidate.ts';
+import { invalidate, invalidateIfCancelled } from './cache/fill/invalidate.ts';
 import { store, storeRevalidated } from './cache/fill/store.ts';
 import { forward } from './cache/forward/forward.ts';
 import { noteHead, noteStale, respondFromStale, respondToMiss } from './cache/serving/build-response.ts';
@@ -26,7 +26,7 @@ export async function serveMiss(
     const pool = await selectPool(ctx);
     // Picks a backend and retries (attempts/fetch-origin.ts). For a stale response, the request is conditional.
     const origin = await forward(ctx, cached, pool);
-    if (origin.type === 'failed') return origin.error;
+    if (origin.type === 'failed') return await invalidateIfCancelled(ctx).then(() => origin.error);
     // The origin has confirmed the stale response, or has failed.
     if (origin.type === 'from-stale') {
       const isStored = await storeRevalidated(ctx, origin);

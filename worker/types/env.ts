@@ -50,6 +50,8 @@ export interface Env {
   ROUNDEL_HEARTBEAT_KEY?: string;
   /** `npm start` refuses new connections while a process is full (local/supervision/admission). */
   ROUNDEL_ADMISSION?: string;
+  /** Set by a supervisor that does not: why. */
+  ROUNDEL_NO_ADMISSION?: string;
   /** `npm start` runs on a temporary copy of its state (local/workerd/state-copy.ts). */
   ROUNDEL_STATE_COPY?: string;
   /** This is not Cloudflare: the objects share the thread of a process, in a cluster that of any server. `npm start` sets it. */

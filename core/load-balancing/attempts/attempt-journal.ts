@@ -12,7 +12,7 @@ export type RefusedReason = 'refused';
  * Why no attempt follows. `good`: the response gives no reason for another. `not-configured`: no condition of `retry`
  * covers the failure. `deadline`: the time for the request would run out. `no-backend`: none may be tried.
  * `other-quicker`, `other-better`: the response comes from a parallel attempt. `refused-by-all`: no backend that was
- * tried had capacity, even after the pauses.
+ * tried had capacity, even after the pauses. `client-left`: nobody waits for the response any more.
  */
 export type LastReason =
   | 'good'
@@ -25,7 +25,8 @@ export type LastReason =
   | 'no-backend'
   | 'other-quicker'
   | 'other-better'
-  | 'refused-by-all';
+  | 'refused-by-all'
+  | 'client-left';
 
 /** What follows an attempt. */
 export type NextStep =

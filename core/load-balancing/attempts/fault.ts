@@ -25,7 +25,7 @@ export class ClientProgress {
   upload: 'none' | 'running' | 'sent' | 'aborted' = 'none';
   /** Set while the next piece of the request body is due from the client. */
   uploadAwaitedSince: number | null = null;
-  /** The client has disconnected while its request waited for a backend. */
+  /** The client has disconnected while its request waited for a backend, or for its response. */
   hasGivenUp = false;
   #longestPauseMs = 0;
   #pausedSince: number | null = null;
@@ -59,8 +59,8 @@ export const SYMPTOMS_OF_LAG: readonly Symptom[] = ['closed', 'timeout', 'bad-bo
 export function faultOf(symptom: Symptom, client: ClientProgress, hasLeft: boolean, nowMs: number): Fault {
   if (symptom === 'no-connection') return 'backend';
   const { upload, uploadAwaitedSince } = client;
-  // A backend cannot be blamed for what it makes of half a request.
-  if (upload === 'aborted') return 'client';
+  // A backend cannot be blamed for what it makes of half a request, or for one that the edge has cancelled.
+  if (upload === 'aborted' || client.hasGivenUp) return 'client';
   if (uploadAwaitedSince !== null && (symptom === 'timeout' || nowMs - uploadAwaitedSince >= HELD_UP_MS))
     return 'client';
   switch (symptom) {

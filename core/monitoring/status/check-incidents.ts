@@ -28,6 +28,20 @@ export function checkHost({ incidents }: StatusInputs): Problem[] {
   });
 }
 
+/** A self-hosted server's supervisor says why it cannot refuse connections. */
+export function checkAdmission({ env = {} }: StatusInputs): Problem[] {
+  if (!('ROUNDEL_NO_ADMISSION' in env)) return [];
+  const problem: Problem = {
+    severity: 'warning',
+    subject: 'connections',
+    since: null,
+    what: `Overload protection is off, because ${plain(String(env.ROUNDEL_NO_ADMISSION))}`,
+    todo: 'Too many connections can crash this server. Limit them in the proxy in front, as the example Caddyfile does',
+    event: null,
+  };
+  return [problem];
+}
+
 export function checkEvictions({ incidents }: StatusInputs): Problem[] {
   const matching = incidents.filter(({ event }) => event.type === 'keys-evicted');
   if (matching.length === 0) return [];

@@ -47,8 +47,23 @@ export interface TrafficReport {
   readonly sinceFailures?: Status['sinceFailures'];
 }
 
-export function fiveMinutesOf(stats: StatsSeen, nowMs: number): TrafficSummary {
-  const sum = sumOf(stats, Math.floor(nowMs / 1_000) - FIGURES_S);
+/** Adds the visitors that a full server has refused, whom no edge has seen. They are known while the incident lasts. */
+function withRefused<Sum extends Counts>(sum: Sum, { incidents }: StatusInputs, from: number): Sum {
+  let refused = 0;
+  for (const { event, since, count } of incidents) {
+    if (event.type !== 'connections-refused' || event.at < from) continue;
+    refused += since >= from ? count : (count * (event.at - from)) / (event.at - since);
+  }
+  return { ...sum, requests: sum.requests + refused, failed: sum.failed + refused };
+}
+
+export function fiveMinutesOf(stats: StatsSeen, inputs: StatusInputs): TrafficSummary {
+  const { nowMs } = inputs;
+  const sum = withRefused(
+    sumOf(stats, Math.floor(nowMs / 1_000) - FIGURES_S),
+    inputs,
+    nowMs - 1_000 * FIGURES_S,
+  );
   return summaryOf(stats, sum, perSecond(sum.requests, nowMs, stats.since));
 }
 
@@ -70,7 +85,8 @@ export function checkTraffic(inputs: StatusInputs, commands: Commands): TrafficR
   const runs = configuredRuns(inputs);
   const sum = sumOf(stats.value, Math.floor(nowMs / 1_000) - WINDOW_S);
   const { requests, unrouted } = sum;
-  const traffic = summaryOf(stats.value, sum, requests / WINDOW_S);
+  const all = withRefused(sum, inputs, nowMs - 1_000 * WINDOW_S);
+  const traffic = summaryOf(stats.value, all, all.requests / WINDOW_S);
   // If there is no route at all, check-config.ts reports that.
   const hasRoutes = pools.type === 'silent' || pools.value.config.routes.length > 0;
   const problems = hasRoutes ? withoutRoute({ requests, failed: unrouted }, inputs, commands) : [];
@@ -85,20 +101,20 @@ export function checkTraffic(inputs: StatusInputs, commands: Commands): TrafficR
     return {
       problems: [ofSite, ...ofParts, ...problems],
       traffic,
-      sinceFailures: figuresOf(outage, outage.since),
+      sinceFailures: figuresOf(outage, outage.since, inputs),
     };
   const since = failing[0]?.since ?? 0;
   const isWithinFigures = nowMs - since < FIGURES_S * 1_000;
   const sinceFailures = isWithinFigures
-    ? figuresOf(sumOf(stats.value, Math.floor(since / 1_000)), since)
+    ? figuresOf(sumOf(stats.value, Math.floor(since / 1_000)), since, inputs)
     : undefined;
   return { problems: [...ofParts, ...problems], traffic, sinceFailures };
 }
 
-const figuresOf = (counts: Counts, since: number) => ({
-  since,
-  errorRatio: counts.failed / (requestsOf(counts) || 1),
-});
+function figuresOf(counts: Counts, since: number, inputs: StatusInputs) {
+  const all = withRefused(counts, inputs, since);
+  return { since, errorRatio: all.failed / (requestsOf(all) || 1) };
+}
 
 /**
  * The site fails if too many of the last minute's requests did. A run shows it sooner after healthy traffic, and on a

@@ -13,7 +13,7 @@ import { checkBackup, checkBackupLosses, checkHeldBackups, checkRestore } from '
 import { checkCluster, TAKEOVER_ADVICE } from './check-cluster.ts';
 import { checkConfig } from './check-config.ts';
 import { checkDiscovery } from './check-discovery.ts';
-import { checkEvictions, checkHost, checkOverload } from './check-incidents.ts';
+import { checkAdmission, checkEvictions, checkHost, checkOverload } from './check-incidents.ts';
 import { checkPools } from './check-pools.ts';
 import { checkPurges } from './check-purges.ts';
 import { checkSecrets } from './check-secrets.ts';
@@ -42,7 +42,7 @@ export function evaluateStatus(inputs: StatusInputs, control: string): StatusRep
     ...(inputs.recorded && { history: inputs.recorded.history }),
     traffic,
     ...(sinceFailures && { sinceFailures }),
-    ...(inputs.stats.type === 'known' && { fiveMinutes: fiveMinutesOf(inputs.stats.value, inputs.nowMs) }),
+    ...(inputs.stats.type === 'known' && { fiveMinutes: fiveMinutesOf(inputs.stats.value, inputs) }),
     pools,
     shards,
     config: inputs.version.type === 'known' ? inputs.version.value : null,
@@ -81,6 +81,7 @@ export function runChecks(collected: StatusInputs, control: string) {
     ...checkOverload(inputs, commands),
     ...trafficProblems,
     ...checkAlerts(inputs),
+    ...checkAdmission(inputs),
   ].map((problem) => (isFuture(problem.since ?? 0, inputs.nowMs) ? { ...problem, since: null } : problem));
   return { problems, pools, shards, ...figures };
 }

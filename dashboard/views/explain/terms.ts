@@ -191,6 +191,7 @@ const NEXT_STEPS: { readonly [Step in NextStep as Step['type']]: Terms<Step['bec
     budget: 'no retry: the retry budget is spent',
     'no-backend': 'no retry: no other backend is available',
     'other-quicker': 'a parallel attempt was faster',
+    'client-left': 'no retry: the client has left',
     'other-better': 'a parallel attempt got a better response',
     'refused-by-all': 'no retry: every backend shed the request',
   },

@@ -3,7 +3,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
-import { connectionsMaxOf } from '../../../core/support/overload/descriptor-budget.ts';
+import { connectionsMaxOf } from '../../../core/support/overload/connection-budget.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { StartError } from '../../support/start-error.ts';
 

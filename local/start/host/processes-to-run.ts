@@ -1,7 +1,8 @@
 // Chooses the number of workerd processes for a self-hosted server: `--processes`, or what suits the machine's cores
 // and memory. It falls back to one where processes cannot share a port.
-import { availableParallelism, totalmem } from 'node:os';
+import { availableParallelism } from 'node:os';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { memoryLimit } from '../../workerd/process-table.ts';
 import { canSharePorts } from '../../workerd/shared-port.ts';
 
 /** What this process may use of the machine. */
@@ -39,12 +40,10 @@ function suitable({ cores, memoryBytes }: Machine): number {
 }
 
 function thisMachine(): Machine {
-  // 0, or more than there is, if the process has no limit of its own.
-  const limitBytes = process.constrainedMemory();
   return {
     // Less than the machine has if the process is bound to some cores, or its container has a quota.
     cores: availableParallelism(),
-    memoryBytes: limitBytes > 0 ? Math.min(limitBytes, totalmem()) : totalmem(),
+    memoryBytes: memoryLimit(),
     canSharePorts,
   };
 }

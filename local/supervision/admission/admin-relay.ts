@@ -1,13 +1,13 @@
-// Keeps the admin API reachable while the supervisor refuses connections. It answers the readiness probe itself, so
-// that a load balancer does not take a full server for a dead one, and passes a few other calls to workerd's Unix socket.
+// Keeps the admin API reachable while the supervisor refuses connections. It answers the readiness probe itself, and
+// passes a few other calls at a time to workerd's Unix socket.
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { pipeline } from 'node:stream';
 import { isControlPlane, splitUrl } from '../../../core/http/url/control-prefix.ts';
-import { createServer, request } from '../../support/http.ts';
+import { Agent, createServer, request } from '../../support/http.ts';
 
-/** Calls at a time, of the operator and of all others. Each has its own limit, so that nobody can crowd the operator out. */
+/** Calls at a time to a process, for each token. Key-value calls and those without a token share one more such limit. */
 const CALLS_MAX = 16;
 /** Applications may use the admin token for key-value calls, and those may be the overload. */
 const KEY_VALUE = /^\/(v1\/kv|redis)\//;
@@ -16,7 +16,9 @@ const IDLE_TIMEOUT_MS = 120_000;
 export interface RelayOptions {
   readonly prefix: string;
   readonly adminHost: string | undefined;
-  readonly adminToken: string;
+  readonly tokens: readonly string[];
+  /** The supervisor has a limit on descriptors too. */
+  readonly connectionsMax: number;
   /** The Unix socket of a process that takes admin calls. */
   readonly socketPath: () => string | null;
   readonly isReady: () => boolean;
@@ -28,12 +30,21 @@ interface Outcomes {
   refuse(socket: Socket, method: string | undefined): void;
 }
 
+interface Lane {
+  /** With those that wait. */
+  calls: number;
+  readonly callsMax: number;
+  readonly agent: InstanceType<typeof Agent>;
+}
+
 const digestOf = (text: string): Buffer => createHash('sha256').update(text).digest();
 
 export class AdminRelay {
   readonly #options: RelayOptions;
   readonly #outcomes: Outcomes;
-  readonly #calls = { operator: 0, others: 0 };
+  /** One for each token, whose further calls wait in the agent. Nobody can crowd out the holder of another token. */
+  readonly #lanes: readonly (Lane & { readonly digest: Buffer })[];
+  readonly #shared: Lane = { calls: 0, callsMax: CALLS_MAX, agent: new Agent() };
   /** Only the first request of a connection counts, since its response closes the connection. */
   readonly #taken = new WeakSet<Socket>();
   readonly #parser = createServer((incoming, response) => this.#handle(incoming, response));
@@ -41,6 +52,12 @@ export class AdminRelay {
   constructor(options: RelayOptions, outcomes: Outcomes) {
     this.#options = options;
     this.#outcomes = outcomes;
+    this.#lanes = options.tokens.map((token) => ({
+      digest: digestOf(token),
+      calls: 0,
+      callsMax: options.connectionsMax / 2,
+      agent: new Agent({ maxSockets: CALLS_MAX }),
+    }));
   }
 
   /** `bytes`: what has been read from the socket. */
@@ -52,7 +69,7 @@ export class AdminRelay {
   }
 
   #handle(incoming: IncomingMessage, response: ServerResponse): void {
-    const { prefix, adminHost, adminToken, isReady } = this.#options;
+    const { prefix, adminHost, isReady } = this.#options;
     const { socket, method, headers } = incoming;
     if (!this.#taken.delete(socket) || socket.writableEnded) return;
     const url = `http://${headers.host}${incoming.url}`;
@@ -61,29 +78,33 @@ export class AdminRelay {
     const isAdmin =
       splitUrl(url).host === headers.host &&
       isControlPlane(url, { ROUNDEL_PREFIX: prefix, ROUNDEL_ADMIN_HOST: adminHost ?? '' });
-    const hasAdminToken = timingSafeEqual(
-      digestOf(headers.authorization ?? ''),
-      digestOf(`Bearer ${adminToken}`),
-    );
-    const caller = hasAdminToken && !KEY_VALUE.test(path) ? 'operator' : 'others';
+    const given = digestOf(headers.authorization?.replace(/^bearer +/i, '') ?? '');
+    const own = this.#lanes.find(({ digest }) => timingSafeEqual(digest, given));
+    const lane = own && !KEY_VALUE.test(path) ? own : this.#shared;
     const socketPath = this.#options.socketPath();
-    const isProbe = path === '/ready';
-    const hasRoom = !headers.upgrade && socketPath !== null && this.#calls[caller] < CALLS_MAX;
+    // These would keep their places for good.
+    const isEndless = headers.upgrade !== undefined || /[?&]watch=/.test(url);
     response.setHeader('Connection', 'close');
-    if (isAdmin && isProbe && isReady()) {
+    if (isAdmin && path === '/ready') {
+      const ready = isReady();
       const json = { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' };
-      response.writeHead(200, json).end('{"ready":true}');
-    } else if (isAdmin && !isProbe && hasRoom) {
+      response.writeHead(ready ? 200 : 503, json).end(JSON.stringify({ ready }));
+    } else if (isAdmin && !isEndless && socketPath !== null && lane.calls < lane.callsMax) {
       this.#outcomes.accept(socket);
-      this.#calls[caller]++;
-      socket.setTimeout(IDLE_TIMEOUT_MS).once('close', () => this.#calls[caller]--);
-      pass(incoming, response, socketPath);
+      lane.calls++;
+      socket.setTimeout(IDLE_TIMEOUT_MS).once('close', () => lane.calls--);
+      pass(incoming, response, socketPath, lane);
     } else this.#outcomes.refuse(incoming.resume().socket, method);
   }
 }
 
 /** A failure closes the connection without a response, since workerd may have run the call. */
-function pass(incoming: IncomingMessage, response: ServerResponse, socketPath: string): void {
+function pass(
+  incoming: IncomingMessage,
+  response: ServerResponse,
+  socketPath: string,
+  { agent }: Lane,
+): void {
   // Node has answered `Expect` already.
   const { expect: _, ...headers } = incoming.headers;
   const sent = request({
@@ -91,7 +112,7 @@ function pass(incoming: IncomingMessage, response: ServerResponse, socketPath: s
     method: incoming.method,
     path: incoming.url,
     headers: { ...headers, connection: 'close' },
-    agent: false,
+    agent,
   });
   sent.on('error', () => response.headersSent || response.destroy());
   sent.on('response', (reply) => {

@@ -1,49 +1,48 @@
-// Admission control for a self-hosted server. While a workerd process is full, the supervisor takes the new connections
-// to its ports and refuses them. Open connections are not affected.
+// Admission control for a self-hosted server. New connections go to the workerd processes that have room. While none
+// has, the supervisor takes them and refuses them. Open connections are not affected.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ConnectionBudget } from '../../../core/support/overload/connection-budget.ts';
 import { sentenceOf } from '../../support/start-error.ts';
-import { countConnections } from '../../workerd/count-connections.ts';
 import type { Listener } from '../../workerd/edge-processes.ts';
-import { descriptorLimit } from '../../workerd/process-table.ts';
+import { descriptorCount, descriptorLimit, memoryLimit, memoryOf } from '../../workerd/process-table.ts';
 import type { ListeningProcess, ServedEdge } from '../../workerd/serve-edge.ts';
-import { Diversion, prepareDiversion } from './diversion.ts';
-import { isAdmissionAvailable } from './is-available.ts';
-import { ProcessLoad } from './process-load.ts';
+import { forEachConnection, queueLengthOf } from '../../workerd/socket-calls.ts';
+import { Diversion } from './diversion.ts';
 import { type Events, RefusalReports } from './refusal-reports.ts';
 import { Refusals } from './refusals.ts';
 
 export interface AdmissionOptions {
   readonly edge: Pick<ServedEdge, 'listening' | 'processes' | 'prefix' | 'admin'>;
   readonly events: Events;
-  /** What the readiness probe says during an overload. */
+  /** What the readiness probe says while connections are refused. */
   readonly isReady: () => boolean;
-  readonly ping: (process: ListeningProcess) => Promise<unknown>;
   readonly notify: (line: string) => void;
 }
 
-type Measured = ListeningProcess & { readonly load: ProcessLoad };
+type Measured = ListeningProcess & { readonly budget: ConnectionBudget };
 
 const CHECK_MS_MAX = 100;
 /** Before Linux 6.2, a check lists all descriptors. The pause after it is this many times its duration, up to the maximum. */
 const PAUSE_FACTOR = 4;
-const CENSUS_PAUSE_MS = 10;
-/** After one that has failed. Without any, all descriptors count as those of clients, and there is no rule on the backlog. */
-const CENSUS_RETRY_MS = 1_000;
+/** A process that seems full may only have opened sockets to its backends, so it gets the next census sooner. */
+const CENSUS_PAUSE_MS = { min: 10, max: 1_000 };
 const REFUSED_CONNECTIONS_MAX = 2_048;
-
-const addressOf = ({ socket }: Listener): string => `${socket.host} port ${socket.port}`;
+const WARNING_INTERVAL_MS = 60_000;
 
 const isHttp = ({ protocol }: Listener): boolean => protocol === 'http';
 
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
 export class Admission {
   readonly #options: AdmissionOptions;
-  readonly #limit = descriptorLimit();
+  readonly #limits = { descriptors: descriptorLimit(), memoryBytes: memoryLimit() };
   readonly #reports: RefusalReports;
   readonly #refusals: Refusals;
-  /** By address. Null if it could not be opened, which is tried again at the next overload. */
-  readonly #diversions = new Map<string, Diversion | null>();
+  /** By address. */
+  readonly #diversions = new Map<string, Diversion>();
   #processes: readonly Measured[] = [];
-  #nextCensusAt = 0;
+  #census = { endedAt: 0, ms: 0 };
+  #nextWarningAt = 0;
   #isStopped = false;
 
   constructor(options: AdmissionOptions) {
@@ -55,112 +54,106 @@ export class Admission {
       ...edge.admin,
       socketPath: () => this.#leastLoaded()?.ownSocket ?? null,
       isReady,
-      connectionsMax: Math.min(REFUSED_CONNECTIONS_MAX, this.#limit / 2),
+      connectionsMax: Math.min(REFUSED_CONNECTIONS_MAX, this.#limits.descriptors / 2),
       onRefusal: () => this.#reports.count(),
     });
   }
 
-  /** Runs until `stop`. On a system that lacks the means, it does nothing. */
+  /** Runs until `stop`. The system must be able to divert connections (`whyNoDiversion`). */
   async run(): Promise<void> {
-    if (!(await isAdmissionAvailable())) return;
     while (!this.#isStopped) {
-      this.#findProcesses();
       const startedAt = performance.now();
-      const full = this.#findFull();
+      this.#measure();
       const pauseMsMin = PAUSE_FACTOR * (performance.now() - startedAt);
-      await this.#divert(full);
+      this.#divert();
       void this.#takeCensus();
-      const checkInMs = Math.min(...this.#processes.map(({ load }) => load.checkInMs));
+      const checkInMs = Math.min(...this.#processes.map(({ budget }) => budget.checkInMs));
       await sleep(Math.min(CHECK_MS_MAX, Math.max(pauseMsMin, checkInMs)), undefined, { ref: false });
     }
-    await this.#divert([]);
   }
 
   /** For a drain, in which the ports must close or serve a successor. */
   stop(): void {
     this.#isStopped = true;
+    for (const diversion of this.#diversions.values()) diversion.end();
   }
 
-  #findProcesses(): void {
-    const { edge, ping } = this.#options;
-    this.#processes = edge.listening().map((one) => ({
-      ...one,
-      load:
-        this.#processes.find(({ pid }) => pid === one.pid)?.load ??
-        new ProcessLoad(one.pid, () => ping(one), this.#limit),
-    }));
-    for (const { socket } of this.#processes.flatMap(({ listeners }) => listeners))
-      prepareDiversion(socket, edge.processes.length);
-  }
-
-  /** Returns the listeners whose addresses must be diverted. */
-  #findFull(): Listener[] {
-    return this.#processes.flatMap(({ number, listeners, load }) => {
-      const shortage = load.check(listeners.map(({ socket }) => socket));
-      if (shortage === null) return [];
-      const cause = { name: `process-${number}`, shortage };
-      // Key-value watches can fill a process that has only the objects. Visitors are still served, so it is only reported.
-      if (!listeners.some(isHttp) && shortage === 'descriptors') this.#reports.warn(cause);
-      // A long backlog is no reason to keep Redis clients out.
-      const diverted = shortage === 'descriptors' ? listeners : listeners.filter(isHttp);
-      if (diverted.length > 0) this.#reports.cause = cause;
-      return diverted;
+  #measure(): void {
+    const { edge } = this.#options;
+    this.#processes = edge.listening().map((one) => {
+      const budget =
+        this.#processes.find(({ pid }) => pid === one.pid)?.budget ??
+        new ConnectionBudget({
+          ...this.#limits,
+          processes: edge.processes.length,
+          serving: edge.processes.filter(({ first }) => first.ports.length > 0).length,
+        });
+      budget.record(
+        descriptorCount(one.pid),
+        sum(one.listeners.map(({ socket }) => queueLengthOf(socket.fd))),
+      );
+      return { ...one, budget };
     });
   }
 
-  async #divert(full: readonly Listener[]): Promise<void> {
-    const { edge, notify } = this.#options;
-    for (const listener of full) {
-      const { socket, protocol } = listener;
-      if (!socket.isOpen || this.#diversions.has(addressOf(listener))) continue;
-      const address = addressOf(listener);
-      const diversion = await Diversion.open(socket, edge.processes.length, (connection) =>
-        this.#refusals.take(connection, protocol),
-      ).catch((error: unknown) => {
-        notify(`warning: cannot refuse the connections to ${address}: ${sentenceOf(error)}`);
-        return null;
-      });
-      this.#diversions.set(address, diversion);
+  /** The kernel counts by port. Its processes are taken to share those connections as they do the descriptors. */
+  async #takeCensus(): Promise<void> {
+    const nowMs = performance.now();
+    const { min, max } = CENSUS_PAUSE_MS;
+    const isAnyFull = this.#processes.some(({ budget }) => budget.shortage !== null);
+    const pauseMs = isAnyFull ? Math.min(max, Math.max(min, PAUSE_FACTOR * this.#census.ms)) : max;
+    if (nowMs < this.#census.endedAt + pauseMs || !this.#processes.some(({ budget }) => budget.isCrowded))
+      return;
+    this.#census.endedAt = Number.POSITIVE_INFINITY;
+    const usedBytes = sum(this.#processes.map(({ pid }) => memoryOf(pid)));
+    const counted = this.#processes.map(({ budget, listeners }) => ({
+      budget,
+      ports: listeners.map(({ socket }) => socket.port),
+      census: { nowMs, usedBytes, descriptors: budget.descriptors, accepted: 0 },
+    }));
+    for (const port of new Set(counted.flatMap(({ ports }) => ports))) {
+      let count = 0;
+      const isTold = await forEachConnection(port, ['open', 'closed-by-peer'], () => count++);
+      const sharing = counted.flatMap(({ ports, census }) => (ports.includes(port) ? census : []));
+      const perDescriptor = isTold ? count / (sum(sharing.map(({ descriptors }) => descriptors)) || 1) : 1;
+      for (const census of sharing) census.accepted += perDescriptor * census.descriptors;
     }
-    const wanted = full.map(addressOf);
-    for (const [address, diversion] of this.#diversions) {
-      if (wanted.includes(address)) continue;
-      this.#diversions.delete(address);
-      // workerd gets connections again at once, so the checks must go on.
-      void diversion?.close();
-    }
+    for (const { budget, census } of counted) budget.recordCensus(census);
+    this.#census = { endedAt: performance.now(), ms: performance.now() - nowMs };
   }
 
-  /** The kernel spreads the connections to a port evenly, so each of its processes is taken to have an equal share. */
-  async #takeCensus(): Promise<void> {
-    const startedAt = performance.now();
-    if (startedAt < this.#nextCensusAt || !this.#processes.some(({ load }) => load.needsCensus)) return;
-    this.#nextCensusAt = Number.POSITIVE_INFINITY;
-    const processes = this.#processes.map(({ listeners, load }) => ({
-      ports: [...new Set(listeners.map(({ socket }) => socket.port))],
-      inodes: listeners.map(({ socket }) => socket.inode),
-      record: load.beginCensus(),
-    }));
-    const allPorts = processes.flatMap(({ ports }) => ports);
-    const counts = await countConnections(allPorts);
-    // While connections come in, a late census risks a crash. While they are refused, workerd needs the CPU more.
-    const pauseMs =
-      this.#diversions.size > 0 ? PAUSE_FACTOR * (performance.now() - startedAt) : CENSUS_PAUSE_MS;
-    this.#nextCensusAt = performance.now() + (counts ? Math.min(pauseMs, CENSUS_RETRY_MS) : CENSUS_RETRY_MS);
-    if (counts === null) return;
-    const shareOf = (port: number) =>
-      (counts.accepted[port] ?? 0) / allPorts.filter((one) => one === port).length;
-    for (const { ports, inodes, record } of processes) {
-      record(
-        ports.reduce((sum, port) => sum + shareOf(port), 0),
-        inodes.reduce((sum, inode) => sum + (counts.queued[inode] ?? 0), 0),
+  #divert(): void {
+    const listeners = this.#processes.flatMap(({ number, listeners, budget: { shortage } }) => {
+      const cause = shortage && { name: `process-${number}`, shortage };
+      // Key-value watches can fill a process that has only the objects. Visitors are still served, so it is only reported.
+      if (cause && !listeners.some(isHttp)) this.#reports.warn(cause);
+      return listeners.map((listener) => ({ ...listener, cause }));
+    });
+    const byAddress = Map.groupBy(listeners, ({ socket }) => `${socket.host} port ${socket.port}`);
+    for (const [address, diversion] of this.#diversions) if (!byAddress.has(address)) diversion.end();
+    for (const [address, all] of byAddress) {
+      const [first] = all;
+      if (first === undefined) continue;
+      // A stand-in accepts on the socket of the first process, which is then listed twice.
+      const sockets = [...new Map(all.map(({ socket }) => [socket.inode, socket])).values()];
+      const withRoom = sockets.filter(
+        ({ inode }) => !all.some(({ socket, cause }) => cause && socket.inode === inode),
       );
+      if (withRoom.length === 0) this.#reports.cause = first.cause ?? this.#reports.cause;
+      const take = () => new Diversion((connection) => this.#refusals.take(connection, first.protocol));
+      try {
+        this.#diversions.getOrInsertComputed(address, take).update(sockets, withRoom);
+      } catch (error) {
+        if (performance.now() < this.#nextWarningAt) continue;
+        this.#nextWarningAt = performance.now() + WARNING_INTERVAL_MS;
+        this.#options.notify(`warning: cannot refuse the connections to ${address}: ${sentenceOf(error)}`);
+      }
     }
   }
 
   #leastLoaded(): Measured | undefined {
     return this.#processes
       .filter(({ listeners }) => listeners.some(isHttp))
-      .toSorted((a, b) => a.load.descriptors - b.load.descriptors)[0];
+      .toSorted((a, b) => a.budget.descriptors - b.budget.descriptors)[0];
   }
 }

@@ -1,6 +1,6 @@
 // Reports refused connections as events: the first at once, and further ones as a count at intervals.
 import type { HostEvent } from '../../../core/events/event.ts';
-import type { Shortage } from './process-load.ts';
+import type { Shortage } from '../../../core/support/overload/connection-budget.ts';
 
 const INTERVAL_MS = 10_000;
 

@@ -14,8 +14,6 @@ const RESPONSES = { http: HEAD + TEXT, redis: '-ERR max number of clients reache
 const PATIENCE_MS = 2_000;
 
 export interface RefusalOptions extends RelayOptions {
-  /** The supervisor has a limit on descriptors too. */
-  readonly connectionsMax: number;
   readonly onRefusal: () => void;
 }
 
@@ -42,8 +40,9 @@ export class Refusals {
     }, PATIENCE_MS).unref();
     this.#open.set(socket, { protocol, timer });
     socket.on('error', () => {}).on('close', () => this.#forget(socket));
-    if (protocol === 'redis') this.#refuse(socket, RESPONSES.redis);
-    else socket.once('data', (bytes: Buffer) => this.#read(socket, bytes));
+    socket.once('data', (bytes: Buffer) =>
+      protocol === 'redis' ? this.#refuse(socket, RESPONSES.redis) : this.#read(socket, bytes),
+    );
   }
 
   #read(socket: Socket, bytes: Buffer): void {

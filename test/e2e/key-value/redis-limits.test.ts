@@ -38,7 +38,9 @@ beforeAll(async () => {
   await io.set('large', LARGE);
   await io.set('medium', 'x'.repeat(200_000));
   await io.sadd('set', 'x'.repeat(200));
-  unauthenticated = (await connect()).end();
+  const hesitant = await connect();
+  hesitant.send('*');
+  unauthenticated = hesitant.end();
 });
 afterAll(async () => {
   io?.disconnect();

@@ -8,7 +8,7 @@ import { onlyIf } from '../../support/runner/only-if.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const WAIT_MS = 60_000;
-const ON_LINUX = onlyIf(process.platform === 'linux', 'needs /proc/net/tcp');
+const ON_LINUX = onlyIf(process.platform === 'linux', 'needs Linux');
 const SORRY = { id: 'sorry', match: { paths: ['/sorry'] }, respond: { status: 200, body: 'sorry' } };
 let product: Product;
 let sites = 0;

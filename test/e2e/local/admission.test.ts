@@ -4,19 +4,20 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
-import { connectionsMaxOf } from '../../../core/support/overload/descriptor-budget.ts';
-import { isAdmissionAvailable } from '../../../local/supervision/admission/is-available.ts';
+import { seededRandom } from '../../../core/random.ts';
+import { connectionsMaxOf } from '../../../core/support/overload/connection-budget.ts';
+import { whyNoDiversion } from '../../../local/supervision/admission/diversion.ts';
 import { repository } from '../../../local/support/repository.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
-import { descriptorCount } from '../../../local/workerd/process-table.ts';
+import { descriptorCount, memoryOf } from '../../../local/workerd/process-table.ts';
 import { startNeighbour } from '../../../tools/bench/harness/neighbours/neighbour.ts';
 import { FRONT_PROXIES } from '../../../tools/bench/overload/front-proxies.ts';
-import { isRefused, openConnection, startService } from '../../support/local/service.ts';
+import { isRefused, openConnection, startService, webSocketRequest } from '../../support/local/service.ts';
 import { needs, programPath } from '../../support/programs/program-path.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
-const WITH_ADMISSION = onlyIf(await isAdmissionAvailable(), 'needs Linux and perl');
+const WITH_ADMISSION = onlyIf(whyNoDiversion() === null, 'needs Linux');
 const LIMIT = 2_048;
 const MAX = connectionsMaxOf(LIMIT);
 const HELD_COUNT = MAX - 64;
@@ -33,7 +34,7 @@ const HELD = 'POST /held HTTP/1.1\r\nHost: edge\r\nContent-Length: 0\r\n\r\n';
 /** Opens connections whose requests the origin holds, a few at a time, until `count` have reached it. */
 async function hold({ port, held }: Service, count: number) {
   const opened: Awaited<ReturnType<typeof openConnection>>[] = [];
-  // A connection that arrives just as the refusals end is reset.
+  // A connection is refused if new sockets to the backend are still taken for clients.
   const isOpen = ({ socket, received }: (typeof opened)[number]) => !socket.destroyed && received() === '';
   const before = held.length;
   await waitUntil(async () => {
@@ -118,6 +119,7 @@ describe('a full server', WITH_ADMISSION, () => {
     expect((await call('/_roundel/ready')).status).toBe(200);
     const { stdout } = await cli(['status']);
     expect(stdout).toMatch(/requests? got 503 on a new connection, because process-0 was full/);
+    expect(stdout).toMatch(/[1-9][\d.]* % failed/);
     expect(stdout).toMatch(/was overloaded: it had no file descriptors left.*LimitNOFILE/s);
     const metrics = await call('/_roundel/metrics', 'GET', '', { Authorization: `Bearer ${token}` });
     expect(metrics.body).toMatch(/^roundel_connections_refused_total [1-9]/m);
@@ -207,6 +209,153 @@ describe('a full server', WITH_ADMISSION, () => {
   }
 });
 
+describe('a server that has been full', WITH_ADMISSION, () => {
+  let nextUrl = 0;
+  const stream = () => `GET /held/events/${nextUrl++} HTTP/1.1\r\nHost: edge\r\n\r\n`;
+  const WAYS = {
+    streams: ({ port }: Service) => openConnection(port, stream()),
+    polls: ({ port }: Service) => openConnection(port, HELD),
+    webSockets: ({ port }: Service) => openConnection(port, webSocketRequest()),
+    uploads: ({ port }: Service) => openConnection(port, HELD.replace(': 0', ': 9')),
+    halfRequests: ({ port }: Service) => openConnection(port, 'GET /'),
+    redis: ({ redisPort, token }: Service) => openConnection(redisPort, `AUTH ${token}\r\n`),
+  };
+  type Way = keyof typeof WAYS;
+
+  const visit = async ({ call }: Service) => {
+    const visits = await Promise.all(Array.from({ length: 20 }, () => call('/version')));
+    return visits.filter(({ status }) => status === 200).length;
+  };
+
+  /** Opens connections in these ways, at random, until every visitor is refused. */
+  async function fillWith(service: Service, ways: readonly Way[], seed: number) {
+    const random = seededRandom(seed);
+    const opened: Awaited<ReturnType<typeof openConnection>>[] = [];
+    await waitUntil(async () => {
+      for (let i = 0; i < 16; i++)
+        opened.push(await WAYS[ways[Math.floor(random.next() * ways.length)] as Way](service));
+      for (const response of service.held.filter(
+        ({ req, headersSent }) => req.method === 'GET' && !headersSent,
+      ))
+        response
+          .writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' })
+          .write(':\n\n');
+      return (
+        opened.length >= connectionsMaxOf(1_024) &&
+        (await service.call('/version')).status === 503 &&
+        (await visit(service)) === 0
+      );
+    });
+    return opened;
+  }
+
+  const ALL = Object.keys(WAYS) as Way[];
+
+  async function recover(test: TestContext, processes: number, rounds: readonly (readonly Way[])[]) {
+    const service = await startLimited(test, ['--processes', `${processes}`], {}, 1_024);
+    const { held, upgraded, workerd } = service;
+    const descriptors = () => descriptorCount(workerd(processes - 1));
+    const idle = descriptors();
+    for (const [seed, ways] of rounds.entries()) {
+      const opened = await fillWith(service, ways, seed);
+      // A client that has read everything closes without a reset.
+      for (const { socket } of opened) socket.end();
+      await waitUntil(
+        () => {
+          // Until its headers arrive, a response may be for the cache.
+          for (const response of held)
+            if (response.req.method === 'GET' && !response.headersSent) response.end();
+          for (const socket of upgraded) if (socket.resume().readableEnded) socket.end();
+          return (
+            held.every(({ closed }) => closed) &&
+            opened.every(({ socket }) => socket.closed) &&
+            descriptors() < idle + 64
+          );
+        },
+        { what: `the clients of ${ways} to be gone` },
+      );
+      await untilStatus(service, 200);
+      expect(await visit(service), `${ways}`).toBe(20);
+    }
+    expect(await service.events('process-crashed')).toEqual([]);
+  }
+
+  it('serves every visitor again once a mixed crowd has left', (test) => recover(test, 1, [ALL]));
+
+  it('does so for each kind of crowd', { tags: 'slow' }, (test) =>
+    recover(
+      test,
+      1,
+      ALL.map((way) => [way]),
+    ),
+  );
+
+  it('does so for random combinations, with two serving processes', { tags: 'slow' }, (test) => {
+    const random = seededRandom(132);
+    const mix = (): Way[] => ['streams', ...ALL.filter(() => random.next() < 0.5)];
+    return recover(test, 3, [mix(), mix(), mix()]);
+  });
+
+  it('serves every visitor from the process that has room, after the other has crashed', {
+    tags: 'slow',
+  }, async (test) => {
+    const service = await startLimited(test, ['--processes', '3'], {}, 1_024);
+    for (const number of [1, 2]) {
+      await fillWith(service, ['webSockets'], number);
+      process.kill(service.workerd(number), 'SIGKILL');
+      // The survivor may have room for a few visitors, but not for these.
+      await waitUntil(async () => {
+        const sockets = await Promise.all(Array.from({ length: 30 }, () => WAYS.webSockets(service)));
+        await waitUntil(() => sockets.every(({ socket, received }) => socket.closed || received() !== ''));
+        return sockets.every(({ received }) => received().includes(' 101 ')) && (await visit(service)) === 20;
+      });
+      expect(descriptorCount(service.workerd(3 - number))).toBeGreaterThan(400);
+      expect([await visit(service), await visit(service)]).toEqual([20, 20]);
+    }
+    expect(await service.events('process-crashed')).toHaveLength(2);
+  });
+
+  it('is not filled by silent connections on either port, which are served once they speak', async (test) => {
+    const service = await startLimited(test);
+    const silent = (port: number) =>
+      Promise.all(Array.from({ length: MAX - 16 }, () => openConnection(port, '')));
+    const [[browser], [application]] = [await silent(service.port), await silent(service.redisPort)];
+    expect(await visit(service)).toBe(20);
+    browser?.socket.write('GET /version HTTP/1.1\r\nHost: edge\r\n\r\n');
+    application?.socket.write(`AUTH ${service.token}\r\n`);
+    await waitUntil(
+      () => browser?.received().startsWith('HTTP/1.1 200') && application?.received() === '+OK\r\n',
+    );
+  });
+
+  it('stays within the memory of a small container, and recovers', { tags: 'slow' }, async (test) => {
+    const limitBytes = 512e6;
+    const preload = new URL('../../support/local/small-memory.mjs', import.meta.url);
+    const env = { NODE_OPTIONS: `--import=${preload}`, TEST_MEMORY_BYTES: `${limitBytes}` };
+    const service = await startService(test, { env });
+    const body = Buffer.alloc(16 * 2 ** 20);
+    const stalled: Awaited<ReturnType<typeof openConnection>>[] = [];
+    let [peakBytes, refusals] = [0, 0];
+    // Without the limit, 600 of these take about 1 GB.
+    await waitUntil(
+      async () => {
+        for (let i = 0; i < 10; i++) stalled.push(await openConnection(service.port, HELD));
+        for (const { socket } of stalled) socket.pause();
+        for (const response of service.held.splice(0)) response.end(body);
+        if ((await service.call('/version')).status === 503) refusals++;
+        peakBytes = Math.max(peakBytes, memoryOf(service.workerd(0)));
+        return stalled.length >= 600;
+      },
+      { pollMs: 100 },
+    );
+    expect(refusals).toBeGreaterThan(0);
+    expect(peakBytes + memoryOf(service.starter)).toBeLessThan(limitBytes);
+    await waitUntil(async () => /no memory left/.test((await service.cli(['status'])).stdout));
+    for (const { socket } of stalled) socket.destroy();
+    await waitUntil(async () => (await visit(service)) === 20);
+  });
+});
+
 describe('a busy server', { ...WITH_ADMISSION, tags: 'slow' }, () => {
   const hasRoom = spawnSync('sh', ['-c', 'ulimit -n 16384']).status === 0;
 
@@ -277,10 +426,12 @@ it.for([
   [[], true],
   [['--plain'], false],
 ] as const)(
-  'with the flags %j, tells the Worker whether connections are limited: %s',
+  'with the flags %j, tells the Worker and the operator whether connections are limited: %s',
   { ...WITH_ADMISSION, tags: 'slow' },
   async ([args, isLimited], test) => {
-    const { workerd } = await startService(test, { args });
+    const { workerd, command, api } = await startService(test, { args });
+    const told = [command.stderr(), JSON.stringify((await api.status()).problems)];
+    expect(told.map((text) => /protection is off.*plain/.test(text))).toEqual([!isLimited, !isLimited]);
     expect(readFileSync(`/proc/${workerd(0)}/environ`, 'utf8').includes('ROUNDEL_ADMISSION=')).toBe(
       isLimited,
     );

@@ -104,7 +104,7 @@ it('keeps its port for the next start, unless that is taken', async () => {
       inheritedPort: undefined,
       notify() {},
     });
-    await dashboard.serve({ urls: [], admin: { adminHost: undefined, adminToken: '' } });
+    await dashboard.serve({ urls: [], admin: { adminHost: undefined, tokens: [] } });
     dashboard.close();
     return dashboard.port;
   };

@@ -61,7 +61,7 @@ describe.concurrent('the service', () => {
     const { command, port } = await startService(test, { command: startAfter('ulimit -n 1024') });
     expect(command.stderr()).toContain('the limit on open file descriptors is 1024');
     const partial = 'GET /version HTTP/1.1\r\nHost: edge\r\n';
-    const texts = ['', partial, `${partial}\r\n`, `${partial}\r\n${partial}`];
+    const texts = ['G', partial, `${partial}\r\n`, `${partial}\r\n${partial}`];
     const connections = await Promise.all(texts.map((text) => openConnection(port, text)));
     await waitUntil(() => connections.every(({ socket }) => socket.closed));
   });

@@ -1,5 +1,4 @@
 // Drain and reload. The drain limit is an hour, so whatever holds up a stop fails the test.
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
@@ -22,10 +21,7 @@ import { runStart, WITH_TERMINAL } from '../../support/local/start-command.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const WITH_PERL = onlyIf(
-  process.platform === 'linux' && spawnSync('perl', ['-e', '']).status === 0,
-  'closing a port during a drain needs Linux and perl',
-);
+const ON_LINUX = onlyIf(process.platform === 'linux', 'closing a port during a drain needs Linux');
 const isRefusal = ({ code }: NodeJS.ErrnoException) => code === 'ECONNREFUSED';
 const times = <T>(count: number, run: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length: count }, (_, i) => run(i)));
@@ -220,7 +216,7 @@ describe('a stop', () => {
 
   it.for([1, 2])(
     'frees the ports of %i processes while requests finish',
-    { ...WITH_PERL, tags: 'slow' },
+    { ...ON_LINUX, tags: 'slow' },
     async (count, test) => {
       const service = await startService(test, { args: ['--processes', `${count}`] });
       const { command, port, redisPort, token, held } = service;

@@ -131,13 +131,14 @@ export async function openConnection(port: number, text: string) {
   return { socket, received: () => received };
 }
 
+export function webSocketRequest(path = '/ws', headers = ''): string {
+  const key = `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n`;
+  return `GET ${path} HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}${headers}\r\n`;
+}
+
 /** A WebSocket that sends nothing. `frames` has one character for each byte after the handshake. */
 export async function openWebSocket(port: number, path = '/ws', headers = '') {
-  const key = `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n`;
-  const { socket, received } = await openConnection(
-    port,
-    `GET ${path} HTTP/1.1\r\nHost: edge\r\n${UPGRADE}${key}${headers}\r\n`,
-  );
+  const { socket, received } = await openConnection(port, webSocketRequest(path, headers));
   socket.setEncoding('latin1');
   await waitUntil(() => received().includes('\r\n\r\n'));
   if (!received().startsWith('HTTP/1.1 101')) throw new Error(received());

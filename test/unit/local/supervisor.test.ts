@@ -52,7 +52,6 @@ async function superviseWith(options: { isInCluster?: true }, processes: ReturnT
   const lines: string[] = [];
   const edge = {
     processes: processes.map((one, number) => ({ ...one, heartbeat, ownSocket: `socket-${number}` })),
-    listening: () => [],
     control: async (_path: string, { socketPath }: { socketPath?: string }) => called.push(socketPath),
     files: { takeFindings: () => [], hasSuspects: false },
     workerd: {

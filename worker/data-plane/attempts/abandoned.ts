@@ -1,4 +1,4 @@
-// Decides whether a request that waits for a backend is still wanted.
+// Decides whether a request that waits for a backend, or for its response, is still wanted.
 import type { RequestContext } from '../request/request-context.ts';
 
 /** True if the client has left and the fetch is for nobody else. The request then counts as aborted by its client. */
@@ -8,4 +8,17 @@ export function checkAbandoned(ctx: RequestContext): boolean {
   state.client.hasGivenUp ||=
     request.signal.aborted || edge.closedClients.has(request, ctx.startedAt, ctx.executionCtx, edge.now());
   return state.client.hasGivenUp;
+}
+
+/**
+ * Aborts an attempt once its client has closed the connection, on the terms of `checkAbandoned`. An auth service is
+ * left to respond, since its failure may admit the request. Returns the function that ends the watch, if there is one.
+ */
+export function abortIfAbandoned(ctx: RequestContext, attempt: AbortController): (() => void) | null {
+  const { edge, request, state } = ctx;
+  if (state.isBackground || ctx.isFetchShared || ctx.isAuthRequest) return null;
+  return edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
+    state.client.hasGivenUp = true;
+    attempt.abort();
+  });
 }

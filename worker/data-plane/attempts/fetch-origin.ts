@@ -93,6 +93,10 @@ export async function fetchOrigin(
       recordAttempt(ctx, attempt, { type: 'last', because: 'body-too-large' });
       return { type: 'failed', error: bodyTooLarge(null, ctx.bodyBytesMax ?? 0) };
     }
+    if (end.type === 'failed' && ctx.state.client.hasGivenUp && !ctx.state.isBackground) {
+      recordAttempt(ctx, attempt, { type: 'last', because: 'client-left' });
+      return { type: 'failed', error: { code: 'internal', detail: 'The client has closed its connection' } };
+    }
     // A backend that refuses a request has received it. Unless it may be repeated, the client gets the refusal.
     const isRefused = end.type === 'responded' && end.isRefused === true && notRepeatableReason === null;
     const isFinalResponse =

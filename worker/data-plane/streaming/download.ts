@@ -19,6 +19,8 @@ export interface Client {
   readonly executionCtx: ExecutionContext;
   /** Aborts when the client disconnects. This is the only indication if the response was never read. */
   readonly signal: AbortSignal;
+  /** Reports a disconnect for which the signal does not abort. Returns the function that ends the watch. */
+  watchClose(listener: () => void): () => void;
   /** From the pool's timeouts. */
   readonly idleMs: number;
   /** Called when the response begins or ceases to wait for the client. */
@@ -47,7 +49,7 @@ export class Download {
     this.#client = new ClientWriter(this.#writer, client.idleMs);
     const leave = () => this.abort('the client has disconnected');
     // Runs also while no write is under way.
-    this.#writer.closed.catch(leave);
+    this.#writer.closed.catch(leave).then(client.watchClose(leave));
     if (client.signal.aborted) leave();
     else client.signal.addEventListener('abort', leave, { once: true });
   }

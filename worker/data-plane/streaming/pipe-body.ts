@@ -8,7 +8,9 @@ export function pipeBody(
   { body, lengthBytes, first, onEnd }: Pick<RelayOptions, 'body' | 'lengthBytes' | 'first' | 'onEnd'>,
   client: Client,
 ): ReadableStream<Uint8Array> {
-  const { executionCtx, signal } = client;
+  const closed = new AbortController();
+  const stopWatching = client.watchClose(() => closed.abort());
+  const signal = AbortSignal.any([client.signal, closed.signal]);
   const { readable, writable } =
     lengthBytes === null ? new IdentityTransformStream() : new FixedLengthStream(lengthBytes);
   if (first !== null) {
@@ -32,9 +34,10 @@ export function pipeBody(
     writable.abort(new Error(`Response body aborted: ${reason}`)).catch(() => {});
     await onEnd({ type: 'cut', reason });
   };
-  executionCtx.waitUntil(
+  client.executionCtx.waitUntil(
     body
       .pipeTo(writable, { signal, preventAbort: true })
+      .finally(stopWatching)
       .then(() => onEnd({ type: 'complete', bytes: null }), onBroken),
   );
   return readable;

@@ -13,7 +13,10 @@ import { type Invalidation, purgeKeys } from '../shard/purge-keys.ts';
 import { keysOfUrl } from './keys-of-url.ts';
 
 /** Returns at once if there is nothing to invalidate. */
-export function invalidate(ctx: RequestContext, origin: OriginResult): Invalidation | Promise<Invalidation> {
+export function invalidate(
+  ctx: RequestContext,
+  origin: { readonly response: Pick<OriginResult['response'], 'status' | 'fields'> },
+): Invalidation | Promise<Invalidation> {
   const { request, target, forwarded, route, snapshot } = ctx;
   const { response } = origin;
   const exchange = { method: request.method, target, status: response.status, fields: response.fields };
@@ -26,6 +29,12 @@ export function invalidate(ctx: RequestContext, origin: OriginResult): Invalidat
   const tags = groups.length > 0 && snapshot.config.routes.some(({ cache }) => cache.enabled) ? groups : [];
   if (keys.size === 0 && tags.length === 0) return 'nothing-to-do';
   return purgeKeys(ctx, keys, tags);
+}
+
+/** A backend may carry out a write that was cancelled because its client has left, so that counts as successful. */
+export async function invalidateIfCancelled(ctx: RequestContext): Promise<void> {
+  const { client, attempts } = ctx.state;
+  if (client.hasGivenUp && attempts > 0) await invalidate(ctx, { response: { status: 200, fields: [] } });
 }
 
 /** Adds the URL that the client has written to, and those from which rewrites serve any of them. */

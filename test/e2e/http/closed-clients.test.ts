@@ -1,0 +1,158 @@
+// A client that closes its connection in the orderly way, which workerd does not notice: its request to the backend is
+// cancelled, unless that fills the cache.
+
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { dirname } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { canCallOnSockets } from '../../../local/workerd/socket-calls.ts';
+import { startNeighbour } from '../../../tools/bench/harness/neighbours/neighbour.ts';
+import { FRONT_PROXIES } from '../../../tools/bench/overload/front-proxies.ts';
+import { openConnection, openWebSocket } from '../../support/local/service.ts';
+import { defaultWorld, type Product, startProduct } from '../../support/product/product.ts';
+import { needs, programPath } from '../../support/programs/program-path.ts';
+import { onlyIf } from '../../support/runner/only-if.ts';
+import { LONG_TIMEOUTS, waitUntil } from '../../support/wait-until.ts';
+
+/** By URL. The origin ends no response by itself. */
+const held = new Map<string, ServerResponse[]>();
+const upgraded = new Map<string, Socket>();
+const HEADS = {
+  events: { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' },
+  short: { 'Content-Length': 9, 'Cache-Control': 'no-store' },
+};
+const origin = createServer((request, response) => {
+  const url = request.resume().url ?? '';
+  held.set(url, [...(held.get(url) ?? []), response]);
+  if (url.includes('events')) response.writeHead(200, HEADS.events).write('data: hello\n\n');
+  if (url.includes('short')) response.writeHead(200, HEADS.short).flushHeaders();
+}).on('upgrade', ({ url = '', headers }, socket: Socket) => {
+  const key = `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`;
+  const accept = `Sec-WebSocket-Accept: ${createHash('sha1').update(key).digest('base64')}`;
+  upgraded.set(url, socket.on('error', () => {}).resume());
+  socket.write(`HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n${accept}\r\n\r\n`);
+});
+
+const head = (method: string, path: string, fields = '') =>
+  `${method} ${path} HTTP/1.1\r\nHost: edge\r\n${fields}\r\n`;
+const post = (path: string, bytes = 2) =>
+  head('POST', path, `Content-Length: ${bytes}\r\n`) + 'x'.repeat(bytes);
+
+/** Resolves when the origin has the request, and the client has read all that it gets. */
+async function send(port: number, text: string) {
+  const path = text.split(' ')[1] ?? '';
+  const before = held.get(path)?.length ?? 0;
+  const client = await openConnection(port, text);
+  const response = await waitUntil(() => held.get(path)?.[before]);
+  if (path.includes('events')) await waitUntil(() => client.received().includes('hello'));
+  return { ...client, response };
+}
+
+describe(
+  'a client that closes',
+  onlyIf(defaultWorld === 'plain' && canCallOnSockets, 'needs the supervisor, on Linux'),
+  () => {
+    let product: Product;
+    let port: number;
+
+    beforeAll(async () => {
+      await once(origin.listen(0, '127.0.0.1'), 'listening');
+      const backends = ['a', 'b'].map((id) => ({
+        id,
+        url: `http://127.0.0.1:${(origin.address() as AddressInfo).port}`,
+      }));
+      product = await startProduct({
+        mocks: 0,
+        config: () => ({
+          pools: {
+            web: { backends, timeouts: LONG_TIMEOUTS },
+            piped: { backends, timeouts: { ...LONG_TIMEOUTS, idleMs: 0 } },
+          },
+          routes: [
+            { id: 'cached', match: { paths: ['/cached/*'] }, pool: 'web', cache: { enabled: true } },
+            { id: 'piped', match: { paths: ['/piped/*'] }, pool: 'piped' },
+            { id: 'plain', match: { paths: ['/plain/*'] }, pool: 'web' },
+            { id: 'ready', respond: { body: 'for the start of a proxy' } },
+          ],
+        }),
+      });
+      port = Number(new URL(product.url).port);
+    });
+    afterAll(async () => {
+      await product?.stop();
+      for (const socket of upgraded.values()) socket.destroy();
+      origin.close().closeAllConnections();
+    });
+
+    it('ends its request and its connection, and harms no other client and no backend', async () => {
+      const requestsOf = (name: string) => [
+        ...Array.from({ length: 12 }, (_, i) => head('GET', `/plain/poll-${i}/${name}`)),
+        head('GET', `/plain/short/${name}`),
+        ...['plain', 'piped', 'cached'].flatMap((route) => [
+          head('GET', `/${route}/events/${name}`),
+          post(`/${route}/write/${name}`),
+          post(`/${route}/upload/${name}`, 2_000_000),
+        ]),
+      ];
+      const staying = await Promise.all(requestsOf('stays').map((text) => send(port, text)));
+      const leaving = await Promise.all(requestsOf('leaves').map((text) => send(port, text)));
+      // Only half, so that the client sees the edge close its side.
+      for (const { socket } of leaving) socket.end();
+      const isLeft = ({ socket, response }: (typeof leaving)[number]) => !socket.closed || !response.closed;
+      await expect
+        .poll(() => leaving.filter(isLeft).map(({ response }) => response.req.url), { timeout: 120_000 })
+        .toEqual([]);
+      expect(staying.filter(({ socket, response }) => socket.closed || response.closed)).toEqual([]);
+      expect([...held].filter(([, responses]) => responses.length > 1)).toEqual([]);
+      const { events } = await product.api.events();
+      expect(events.filter(({ type }) => /^(backend-(?!healthy)|pool-|circuit-)/.test(type))).toEqual([]);
+      for (const { socket } of staying) socket.resetAndDestroy();
+    });
+
+    it('still fills the cache, and purges the page that its cancelled write may have changed', async () => {
+      const get = head('GET', '/cached/page');
+      const [filling, control] = [await send(port, get), await send(port, post('/plain/control'))];
+      for (const { socket } of [filling, control]) socket.end();
+      await waitUntil(() => control.response.closed);
+      filling.response.writeHead(200, { 'Cache-Control': 'max-age=600' }).end('old');
+      const hit = await openConnection(port, get);
+      await waitUntil(() => hit.received().includes('old'));
+      expect(held.get('/cached/page')).toHaveLength(1);
+
+      const write = await send(port, post('/cached/page'));
+      write.socket.end();
+      await waitUntil(() => write.socket.closed);
+      (await send(port, get)).response.end();
+    });
+
+    async function expectCancelled(at: number, name: string): Promise<void> {
+      const texts = [
+        head('GET', `/plain/poll/${name}`),
+        head('GET', `/piped/events/${name}`),
+        post(`/plain/write/${name}`),
+      ];
+      const clients = await Promise.all(texts.map((text) => send(at, text)));
+      const webSocket = await openWebSocket(at, `/plain/socket/${name}`);
+      const isOpen = () => [
+        ...clients.map(({ response }) => !response.closed),
+        !upgraded.get(`/plain/socket/${name}`)?.readableEnded,
+      ];
+      expect(isOpen()).toEqual([true, true, true, true]);
+      for (const { socket } of [...clients, webSocket]) socket.destroy();
+      await expect.poll(isOpen, { timeout: 120_000 }).toEqual([false, false, false, false]);
+    }
+
+    it('ends a poll, a stream, a write and a WebSocket', () => expectCancelled(port, 'direct'));
+
+    for (const recipe of FRONT_PROXIES) {
+      it(`ends them behind ${recipe.name}`, { ...needs(recipe.command), tags: 'slow' }, async (test) => {
+        const proxy = await startNeighbour(recipe, product.url, dirname(programPath(recipe.command)));
+        if ('reason' in proxy) throw new Error(proxy.reason);
+        test.onTestFinished(proxy.stop);
+        await expectCancelled(Number(new URL(proxy.urls.get('proxy') ?? '').port), recipe.command);
+      });
+    }
+  },
+);
