@@ -68,7 +68,7 @@ function check(file: string): Checked {
     bindings.length > 0 && `whether the Worker has the bindings ${listed(bindings)}`,
     secrets.length > 0 && `whether the Worker has the secrets ${listed(secrets)}`,
     unsignedAffinities(parsed.config).length > 0 &&
-      'whether ROUNDEL_AFFINITY_SECRET is set, which sticky sessions need',
+      'whether ROUNDEL_AFFINITY_SECRET is set, which sticky sessions need on Cloudflare and in a cluster',
     parsed.document.shards && 'whether `shards` starts a resize, and whether the data fits',
   ].filter((what) => typeof what === 'string');
   return { errors, ...(warnings.length > 0 && { warnings }), notChecked };

@@ -26,7 +26,7 @@ export interface StartPlan {
   readonly hasMocks: boolean;
   /** The `ROUNDEL_` variables that the user has set. */
   readonly settings: Readonly<Record<string, string>>;
-  /** Those, and the secrets that a configuration may name. */
+  /** Those, the generated secret of sticky sessions, and the secrets that a configuration may name. */
   readonly variables: Readonly<Record<string, string>>;
   readonly adminToken: string;
   /** Whether .dev.vars has another admin token, which only `wrangler dev` takes. */
@@ -65,13 +65,15 @@ export async function planStart(
   if (shadowed.length > 0)
     warn(`ignoring ${shadowed.join(', ')} in .dev.vars: the server's environment has another value`);
   const adminToken = settings.ROUNDEL_ADMIN_TOKEN ?? state.adminToken();
+  // The servers of a cluster must share theirs.
+  const affinitySecret = settings.ROUNDEL_AFFINITY_SECRET || cluster ? null : state.affinitySecret();
   return {
     options,
     state,
     given,
     hasMocks: options.mocks && (given === null || options.isMockPortGiven),
     settings,
-    variables,
+    variables: { ...variables, ...(affinitySecret && { ROUNDEL_AFFINITY_SECRET: affinitySecret }) },
     adminToken,
     hasOtherDevToken: (devVars.ROUNDEL_ADMIN_TOKEN || adminToken) !== adminToken,
     cluster,

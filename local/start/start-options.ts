@@ -111,7 +111,7 @@ export function parseStartOptions(args: readonly string[]): StartOptions | { rea
       'after',
       '\nSIGTERM and SIGINT drain and stop, as does SIGHUP in a terminal.\nSIGUSR2 reloads the file and reopens the access log.\n\n' +
         'ROUNDEL_ADMIN_TOKEN sets the admin token; without it one is generated and kept in the state ' +
-        'directory.\nROUNDEL_AFFINITY_SECRET signs sticky session cookies; keep it the same across restarts.\n' +
+        'directory.\nROUNDEL_AFFINITY_SECRET signs sticky session cookies; outside a cluster it is generated likewise.\n' +
         'ROUNDEL_REGION (weur, EU, …) sets the location of this edge, for pools with preferRegion.\n' +
         'ROUNDEL_CLUSTER_KEY authenticates the servers of a cluster, and the AWS_* variables select its store.',
     )

@@ -31,6 +31,8 @@ export interface StateFolder {
   readonly lockFd: number | null;
   /** Generated once, mode 600. */
   adminToken(): string;
+  /** Likewise. Null if it cannot be kept, as on a full disk: most sites do not need it. */
+  affinitySecret(): string | null;
   /** Deletes the stored token if `inUse` has replaced it, so that no later start falls back to it. */
   retireAdminToken(inUse: string): void;
   /** Records the PIDs of this run's workerds, so that a later start can kill them if this process is killed. */
@@ -110,6 +112,15 @@ export async function openStateFolder(
     configFile,
     tokenFile,
     adminToken: () => readOrCreateToken(tokenFile),
+    affinitySecret() {
+      try {
+        return readOrCreateToken(join(path, 'affinity-secret'));
+      } catch (error) {
+        if (!(error instanceof StartError)) throw error;
+        notify(`warning: sticky sessions need ROUNDEL_AFFINITY_SECRET, because the file affinity-secret in ${path} is unusable`);
+        return null;
+      }
+    },
     retireAdminToken(inUse) {
       try {
         const stored = decodeText(readFileSync(tokenFile));

@@ -11,7 +11,7 @@ export const affinitySchema = z.strictObject({
     .enum(['none', 'cookie'])
     .default('none')
     .describe(
-      '`cookie`: sticky sessions, by a signed cookie. Requires the secret `ROUNDEL_AFFINITY_SECRET`. ' +
+      '`cookie`: sticky sessions, by a signed cookie. Requires the secret `ROUNDEL_AFFINITY_SECRET`, which `roundel start` generates outside a cluster. ' +
         'Backends do not receive the cookie.',
     ),
   name: checkedString(
@@ -20,7 +20,7 @@ export const affinitySchema = z.strictObject({
   ).default('roundel-affinity'),
   ttlSeconds: integer(1, 31_536_000)
     .default(3_600)
-    .describe('`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it.'),
+    .describe('`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it. A WebSocket or event stream extends it to the end of the browser session.'),
   sameSite: z
     .string()
     .regex(/^(?:[Ll]ax|[Ss]trict|[Nn]one)$/, 'must be "Lax", "Strict" or "None"')

@@ -8,10 +8,11 @@ import { decimal, integer } from '../values/ranges.ts';
 export const TIMEOUT_MS_MAX = 3_600_000;
 const milliseconds = integer(1, TIMEOUT_MS_MAX);
 
+/** An attempt waits as long as nginx's `proxy_read_timeout`, also after the request has waited for another's attempt. */
 export const TIMEOUTS_DEFAULT = {
-  totalMs: 60_000,
-  attemptMs: 30_000,
-  firstByteMs: 30_000,
+  totalMs: 120_000,
+  attemptMs: 60_000,
+  firstByteMs: 60_000,
   idleMs: IDLE_MS_DEFAULT,
 } as const;
 
@@ -21,8 +22,8 @@ export const timeoutsSchema = z.strictObject({
     .describe(
       'Timeout in milliseconds for the whole request, including retries and backoff, until the ' +
         'response headers arrive. Time that a client spends uploading a large body is not counted, ' +
-        'here and in the next two fields. If set, it raises `attemptMs`, `firstByteMs` and `idleMs` ' +
-        "to one attempt's share of it, unless one of the first two is set.",
+        'here and in the next two fields. If set, `attemptMs` and `firstByteMs` become ' +
+        "one attempt's share of it, unless one of them is set, and `idleMs` is raised to that.",
     ),
   attemptMs: milliseconds
     .default(TIMEOUTS_DEFAULT.attemptMs)

@@ -48,21 +48,23 @@ function withExemptions(budget: Pool['retryBudget'], given: unknown): Pool['retr
   return isSized ? budget : { exemptStatuses: MISSING_STATUSES, ...budget };
 }
 
+/** Many retries must not leave an attempt too little of `totalMs` for an ordinary slow response. */
+const SHARE_MS_MIN = 30_000;
+
 /** A raised timeout also raises the default timeouts that would otherwise expire first. */
 function adjustTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeouts'] {
   type Name = keyof typeof TIMEOUTS_DEFAULT;
   const givenMs = (name: Name) => (getOwn(given, name) === undefined ? undefined : timeouts[name]);
   // Retries after a timeout need their share of the total.
   const shares = retry.on.includes('timeout') ? retry.attemptsMax : 1;
-  const shareMs = Math.floor((givenMs('totalMs') ?? 0) / shares);
-  const pauseMs = timeouts.idleMs > TIMEOUTS_DEFAULT.idleMs ? timeouts.idleMs : 0;
-  const waitMs = Math.max(givenMs('attemptMs') ?? 0, givenMs('firstByteMs') ?? 0) || shareMs || pauseMs;
-  const allWaitsMs = waitMs > TIMEOUTS_DEFAULT.attemptMs ? Math.min(waitMs * shares, TIMEOUT_MS_MAX) : 0;
-  const totalMs = givenMs('totalMs') ?? Math.max(timeouts.totalMs, allWaitsMs);
-  const fitting = (name: Name) => givenMs(name) ?? Math.min(Math.max(timeouts[name], waitMs), totalMs);
-  const attemptMs = Math.min(fitting('attemptMs'), fitting('firstByteMs'));
+  const ofTotalMs = givenMs('totalMs') && Math.max(SHARE_MS_MIN, Math.floor(timeouts.totalMs / shares));
+  const pauseMs = timeouts.idleMs > TIMEOUTS_DEFAULT.idleMs ? timeouts.idleMs : TIMEOUTS_DEFAULT.attemptMs;
+  const waitMs = Math.max(givenMs('attemptMs') ?? 0, givenMs('firstByteMs') ?? 0) || ofTotalMs || pauseMs;
+  const totalMs = givenMs('totalMs') ?? Math.max(timeouts.totalMs, Math.min(waitMs * shares, TIMEOUT_MS_MAX));
+  const attemptMs = Math.min(givenMs('attemptMs') ?? waitMs, givenMs('firstByteMs') ?? waitMs, totalMs);
+  const idleMs = givenMs('idleMs') ?? Math.min(Math.max(timeouts.idleMs, waitMs), totalMs);
   // Roundel reads only `attemptMs`. `explain` shows both names, and an edge of 0.8.0 needs both.
-  return { totalMs, attemptMs, firstByteMs: attemptMs, idleMs: fitting('idleMs') };
+  return { totalMs, attemptMs, firstByteMs: attemptMs, idleMs };
 }
 
 /** Many attempts with a long backoff are meant to bridge a restart, so the wait that does so must be no shorter. */

@@ -1,6 +1,7 @@
 // Warns about pool timeouts that are longer than Cloudflare lets a background revalidation (stale-while-revalidate)
 // run.
 
+import { TIMEOUTS_DEFAULT } from '../schema/attempts-schema.ts';
 import type { Config } from '../schema/schema.ts';
 import type { ReportIssue } from '../values/refuse.ts';
 
@@ -19,7 +20,8 @@ export function warnAboutRefreshTimeouts({ routes, pools }: Config, env: object,
   for (const name of refreshed) refreshed.add(pools[name ?? '']?.fallbackPool);
   for (const [name, { timeouts }] of Object.entries(pools)) {
     const waitMs = Math.min(timeouts.attemptMs, timeouts.totalMs);
-    if (!refreshed.has(name) || waitMs <= BACKGROUND_MS_MAX) continue;
+    // Only a raised timeout shows that the operator expects such slow responses.
+    if (!refreshed.has(name) || waitMs <= TIMEOUTS_DEFAULT.attemptMs) continue;
     warn(
       ['pools', name, 'timeouts'],
       `allows ${waitMs} ms for a response, but Cloudflare cancels a background refresh after ${BACKGROUND_MS_MAX} ms: ` +

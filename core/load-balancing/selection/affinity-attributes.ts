@@ -4,7 +4,8 @@ import { coversHost } from '../../http/cookie-domain.ts';
 import { hostnameOf, type Target } from '../../http/url/target.ts';
 
 export interface CookieSettings {
-  readonly ttlSeconds: number;
+  /** Null: the cookie ends with the browser's session. */
+  readonly ttlSeconds: number | null;
   readonly sameSite?: string | undefined;
   readonly domain?: string | undefined;
 }
@@ -17,5 +18,6 @@ export function affinityAttributes(
   const site = sameSite.charAt(0).toUpperCase() + sameSite.slice(1).toLowerCase();
   const scope = domain !== undefined && coversHost(domain, hostnameOf(host)) ? `; Domain=${domain}` : '';
   const secure = scheme === 'https' || site === 'None' ? '; Secure' : '';
-  return `Path=/${scope}; Max-Age=${ttlSeconds}; HttpOnly; SameSite=${site}${secure}`;
+  const age = ttlSeconds === null ? '' : `; Max-Age=${ttlSeconds}`;
+  return `Path=/${scope}${age}; HttpOnly; SameSite=${site}${secure}`;
 }

@@ -70,18 +70,27 @@ export function isCurrent({ expiresAt, epoch }: AffinityClaim, rules: AffinityRu
 /** Covers the rounding of the expiry, and clocks that differ between edges. */
 const EXPIRY_SLACK_MS = 5_000;
 
+const outlastsTtl = (expiresAt: number, { ttlSeconds }: AffinityRules, nowMs: number): boolean =>
+  expiresAt > nowMs + ttlSeconds * 1_000 + EXPIRY_SLACK_MS;
+
+/** No request renews a cookie while its client only uses a WebSocket or an event stream. Restarts end those sooner. */
+const STREAM_SECONDS = 30 * 86_400;
+
+/** The rules for a response that opens such a stream. A draining backend is meant to lose its clients. */
+export const rulesForStream = <Rules extends AffinityRules>(rules: Rules, backendState: string): Rules =>
+  backendState === 'active' && rules.ttlSeconds < STREAM_SECONDS ? { ...rules, ttlSeconds: STREAM_SECONDS } : rules;
+
 /**
  * The claim that was issued last. A browser keeps a cookie for the host beside one for its domain, and a new cookie
  * replaces only one of them. `claims` are in the order of the request, which has older cookies first (RFC 6265 §5.4).
  */
 export function newestClaim(
   claims: readonly AffinityClaim[],
-  { ttlSeconds }: AffinityRules,
+  rules: AffinityRules,
   nowMs: number,
 ): AffinityClaim | null {
-  // A claim that outlasts the TTL is from before the TTL was lowered.
-  const rank = ({ expiresAt }: AffinityClaim) =>
-    expiresAt > nowMs + ttlSeconds * 1_000 + EXPIRY_SLACK_MS ? 0 : expiresAt;
+  // A claim that outlasts the TTL is from before the TTL was lowered, or from a stream, and its age is unknown.
+  const rank = ({ expiresAt }: AffinityClaim) => (outlastsTtl(expiresAt, rules, nowMs) ? 0 : expiresAt);
   return claims.reduce<AffinityClaim | null>(
     (newest, claim) => (newest !== null && rank(newest) > rank(claim) ? newest : claim),
     null,
@@ -96,7 +105,8 @@ export interface HeldAffinity {
 
 /**
  * Returns whether the response from backend `served` sets a new cookie. A valid cookie is renewed in the second half of
- * its TTL, unless its backend is draining and is meant to lose clients. If another backend responded, the client moves
+ * its TTL, unless its backend is draining and is meant to lose clients: that one only shortens a stream's cookie to the TTL.
+ * If another backend responded, the client moves
  * there permanently only if its own backend is disabled or has weight 0, or with `sticky`. O(1).
  */
 export function isCookieDue(
@@ -108,7 +118,8 @@ export function isCookieDue(
 ): boolean {
   const own = held && backends[held.index];
   if (!own) return true;
-  if (held.index === served) return own.state === 'active' && held.expiresAt - nowMs < rules.ttlSeconds * 500;
+  if (held.index === served)
+ return own.state === 'active' ? held.expiresAt - nowMs < rules.ttlSeconds * 500 : outlastsTtl(held.expiresAt, rules, nowMs);
   return rules.onUnavailable === 'sticky' || own.state === 'disabled' || own.weight === 0;
 }
 

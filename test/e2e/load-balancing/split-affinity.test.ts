@@ -1,5 +1,7 @@
 // Affinity cookies on routes with a split: they hold whatever the client's key, for the origin and for the cache.
+import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { WebSocket } from 'ws';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -105,4 +107,15 @@ it.each([
   const moved = await send('', old.cookie);
   expect(moved.pool).not.toBe(old.pool);
   expect(await send('', `${old.cookie}; ${moved.cookie}`)).toMatchObject({ pool: moved.pool, line: '' });
+});
+
+it('a WebSocket turns the cookie into a session cookie for the same pool', async () => {
+  await configure(50);
+  const cookie = await cookieOf('canary');
+  const socket = new WebSocket(`${product.url.replace('http', 'ws')}/websocket`, { headers: { cookie } });
+  const [[{ headers }]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
+  socket.close();
+  const [line = ''] = headers['set-cookie'] ?? [];
+  expect(line).not.toContain('Max-Age');
+  expect(await poolsFor(line.split(';')[0])).toEqual(['canary']);
 });

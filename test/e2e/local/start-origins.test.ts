@@ -274,6 +274,26 @@ describe('a project', () => {
     expect(edge.stdout()).toMatch(/admin token .*\n.*\.dev\.vars/);
   });
 
+  it('has sticky sessions without a secret of its own, and they outlast a stop', async () => {
+    const servers = await Promise.all(['a', 'b'].map((id) => origin((_, response) => response.end(id))));
+    const backends = servers.map(({ url }, i) => ({ id: `${i}`, url }));
+    write('roundel.json', {
+      pools: { web: { backends, affinity: { type: 'cookie' } } },
+      routes: [{ id: 'all', pool: 'web' }],
+    });
+    const first = await start();
+    const pinned = await fetch(first.url);
+    const [cookie = ''] = pinned.headers.get('set-cookie')?.split(';') ?? [];
+    const backend = await pinned.text();
+    await first.stop();
+    const again = await fetch((await start()).url, { headers: { cookie } });
+    expect([cookie, again.headers.get('set-cookie'), await again.text()]).toEqual([
+      expect.stringContaining('roundel-affinity='),
+      null,
+      backend,
+    ]);
+  });
+
   it('replaces the configuration of --origin, and says how to return', { tags: 'slow' }, async () => {
     const { url } = await origin((_, response) => response.end('origin'));
     await (await start('--origin', url)).stop();

@@ -11,6 +11,7 @@ import {
   isCookieDue,
   isCurrent,
   newestClaim,
+  rulesForStream,
 } from '../../../core/load-balancing/selection/affinity.ts';
 import { affinityAttributes } from '../../../core/load-balancing/selection/affinity-attributes.ts';
 import type { Pinned } from '../../../core/load-balancing/selection/skip-reasons.ts';
@@ -70,15 +71,19 @@ export async function affinityCookie(
   backend: RuntimeBackend,
   visitor: Pick<Target, 'scheme' | 'host'>,
   nowMs: number,
+  opensStream = false,
 ): Promise<string | null> {
-  const { affinity: rules, backends } = pool.config;
+  const { affinity, backends } = pool.config;
   const index = pool.backends.indexOf(backend);
+  const rules = opensStream ? rulesForStream(affinity, backends[index]?.state ?? '') : affinity;
   if (index < 0 || !isCookieDue(held, index, backends, rules, nowMs)) return null;
   const alias = (await aliasesOf(signer, pool))[index];
   if (alias === undefined) throw new Error(`Cannot pin a client: backend "${backend.id}" has no alias`);
   const { name, ttlSeconds, epoch } = rules;
   const value = await signer.seal(pool.name, { alias, expiresAt: nowMs + ttlSeconds * 1_000, epoch });
-  return `${name}=${value}; ${affinityAttributes(rules, visitor)}`;
+  // A stream cannot outlive its browser.
+  const settings = rules === affinity ? rules : { ...rules, ttlSeconds: null };
+  return `${name}=${value}; ${affinityAttributes(settings, visitor)}`;
 }
 
 const aliases = new WeakMap<AffinitySigner, WeakMap<Pool, readonly string[]>>();

@@ -1,5 +1,6 @@
 // Sticky sessions: gives the client the cookie that pins it to the backend that has responded.
 import { keepPrivate } from '../../../core/http/caching/keep-private.ts';
+import { isEventStream } from '../../../core/http/event-stream.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import { affinityCookie } from '../pools/client-affinity.ts';
 import type { RequestContext } from '../request/request-context.ts';
@@ -8,11 +9,17 @@ import { stageState } from '../request/stage-state.ts';
 
 const affinityCookies = stageState<string | null>();
 
+const opensStream = ({ status, fields }: OriginResult['response']): boolean =>
+  status === 101 || isEventStream(fields);
+
 /** A failure pins no client to its backend, and neither does another backend's trial. */
 export async function pinClient(ctx: RequestContext, { response, backend }: OriginResult): Promise<void> {
   const { affinity, edge, target, state } = ctx;
   if (affinity !== null && response.status < 500 && !ctx.isSteeredTo(backend))
-    affinityCookies.set(state, await affinityCookie(affinity, backend, target, edge.now()));
+    affinityCookies.set(
+      state,
+      await affinityCookie(affinity, backend, target, edge.now(), opensStream(response)),
+    );
 }
 
 /** The cookie is for one client, so no shared cache on the way may keep the response (RFC 9111 §7.3). */

@@ -42,7 +42,7 @@ export function settingsOf({ pools, routes: [route] = [] }: ConfigDocument) {
     /** For each backend and isolate. */
     maxInFlight: backends[0]?.maxInFlight || Infinity,
     queue: { max: queue?.max ?? 0, timeoutMs: queue?.timeoutMs ?? 1_000 },
-    timeouts: { attemptMs: timeouts?.attemptMs ?? 30_000, totalMs: timeouts?.totalMs ?? 60_000 },
+    timeouts: { attemptMs: timeouts?.attemptMs ?? 60_000, totalMs: timeouts?.totalMs ?? 120_000 },
     health: health && {
       path: `${health.path}`,
       intervalMs: health.intervalMs ?? 10_000,

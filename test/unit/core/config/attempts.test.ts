@@ -27,7 +27,7 @@ it('refuses to pass the client’s Host to a backend that accepts only its own n
 describe('the configuration of attempts', () => {
   it('has the defaults of the reference table', () => {
     expect(poolOf({})).toMatchObject({
-      timeouts: { totalMs: 60_000, attemptMs: 30_000, firstByteMs: 30_000, idleMs: 60_000 },
+      timeouts: { totalMs: 120_000, attemptMs: 60_000, firstByteMs: 60_000, idleMs: 60_000 },
       retry: {
         attemptsMax: 2,
         on: ['connect-failure'],
@@ -57,10 +57,10 @@ describe('the configuration of attempts', () => {
       { totalMs: 800, attemptMs: 300 },
       { totalMs: 800, attemptMs: 300, firstByteMs: 300, idleMs: 800 },
     ],
-    [{ attemptMs: 45_000 }, { totalMs: 60_000, attemptMs: 45_000, firstByteMs: 45_000, idleMs: 60_000 }],
+    [{ attemptMs: 45_000 }, { totalMs: 120_000, attemptMs: 45_000, firstByteMs: 45_000, idleMs: 60_000 }],
     ...['totalMs', 'attemptMs', 'firstByteMs', 'idleMs'].map((name): [object, object] => [
-      { [name]: 90_000 },
-      { totalMs: 90_000, attemptMs: 90_000, firstByteMs: 90_000, idleMs: 90_000 },
+      { [name]: 150_000 },
+      { totalMs: 150_000, attemptMs: 150_000, firstByteMs: 150_000, idleMs: 150_000 },
     ]),
     [
       { totalMs: 90_000, attemptMs: 5_000 },
@@ -68,23 +68,23 @@ describe('the configuration of attempts', () => {
     ],
     [
       { attemptMs: 90_000, idleMs: 10 },
-      { totalMs: 90_000, attemptMs: 90_000, firstByteMs: 90_000, idleMs: 10 },
+      { totalMs: 120_000, attemptMs: 90_000, firstByteMs: 90_000, idleMs: 10 },
     ],
-    [{ idleMs: 45_000 }, { totalMs: 60_000, attemptMs: 30_000, firstByteMs: 30_000, idleMs: 45_000 }],
+    [{ idleMs: 45_000 }, { totalMs: 120_000, attemptMs: 60_000, firstByteMs: 60_000, idleMs: 45_000 }],
     [
       { idleMs: 90_000, attemptMs: 5_000 },
-      { totalMs: 60_000, attemptMs: 5_000, firstByteMs: 5_000, idleMs: 90_000 },
+      { totalMs: 120_000, attemptMs: 5_000, firstByteMs: 5_000, idleMs: 90_000 },
     ],
     ...[50_000, 60_000].map((totalMs): [object, object] => [
       { totalMs },
       { totalMs, attemptMs: totalMs, firstByteMs: totalMs, idleMs: totalMs },
     ]),
-    [{ idleMs: 0 }, { totalMs: 60_000, attemptMs: 30_000, firstByteMs: 30_000, idleMs: 0 }],
+    [{ idleMs: 0 }, { totalMs: 120_000, attemptMs: 60_000, firstByteMs: 60_000, idleMs: 0 }],
     [
       { totalMs: 800, idleMs: 60_000 },
       { totalMs: 800, attemptMs: 800, firstByteMs: 800, idleMs: 60_000 },
     ],
-    [{ firstByteMs: 200 }, { totalMs: 60_000, attemptMs: 200, firstByteMs: 200, idleMs: 60_000 }],
+    [{ firstByteMs: 200 }, { totalMs: 120_000, attemptMs: 200, firstByteMs: 200, idleMs: 60_000 }],
   ])('derives unset timeouts that are consistent with %j', (timeouts, fitting) => {
     expect(poolOf({ timeouts })?.timeouts).toEqual(fitting);
   });
@@ -94,10 +94,18 @@ describe('the configuration of attempts', () => {
     expect(pool?.timeouts).toMatchObject({ attemptMs: 100_000, firstByteMs: 100_000 });
   });
 
+  it.each([
+    [60_000, 2, 30_000],
+    [60_000, 5, 30_000],
+  ])('shares a total of %i ms among %i attempts of %i ms', (totalMs, attemptsMax, attemptMs) => {
+    const pool = poolOf({ timeouts: { totalMs }, retry: { on: ['timeout'], attemptsMax } });
+    expect(pool?.timeouts.attemptMs).toBe(attemptMs);
+  });
+
   it('leaves time for the retries of a raised attempt', () => {
     const totalOf = (attemptMs: number) =>
       poolOf({ timeouts: { attemptMs }, retry: { on: ['timeout'], attemptsMax: 3 } })?.timeouts.totalMs;
-    expect([30_000, 60_000, 3_000_000].map(totalOf)).toEqual([60_000, 180_000, 3_600_000]);
+    expect([30_000, 60_000, 3_000_000].map(totalOf)).toEqual([120_000, 180_000, 3_600_000]);
   });
 
   it('derives consistent backoff limits', () => {

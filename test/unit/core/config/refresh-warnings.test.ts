@@ -5,7 +5,7 @@ import { warningsAbout } from '../../../../core/config/warnings/warnings.ts';
 
 const backends = [{ id: 'a', url: 'http://a.example' }];
 const REFRESHING = { enabled: true, staleWhileRevalidateSeconds: 60 };
-const SLOW = { attemptMs: 30_001 };
+const SLOW = { attemptMs: 60_001 };
 
 function warned(timeouts: object, route: object, env: object = {}): string[] {
   const pools = { web: { backends, timeouts }, fast: { backends }, front: { backends, fallbackPool: 'web' } };
@@ -18,7 +18,7 @@ function warned(timeouts: object, route: object, env: object = {}): string[] {
 
 it.each([
   [SLOW, {}],
-  [{ firstByteMs: 60_000 }, {}],
+  [{ firstByteMs: 90_000 }, {}],
   [{ totalMs: 600_000 }, {}],
   [SLOW, { pool: 'front' }],
   [SLOW, { pool: 'fast', split: [{ pool: 'web', weight: 10 }] }],

@@ -86,6 +86,7 @@ describe('a new cookie', () => {
     ['is not due while the client is where it belongs', false, {}],
     ['is due in the second half of the lifetime of the old one', true, { leftMs: 49_999 }],
     ['is not due at a draining backend', false, { leftMs: 1, state: 'draining' }],
+    ['is due at a draining backend if the old one is that of a stream', true, { leftMs: 200_000, state: 'draining' }],
     ['is not due for a client that went elsewhere for a while', false, { served: 1 }],
     ['is due for a client that is to stay where it went', true, { served: 1, onUnavailable: 'sticky' }],
     ['is due where the old one names a disabled backend', true, { served: 1, state: 'disabled' }],
@@ -145,6 +146,21 @@ describe('a client of a pool', () => {
       index: 1,
       exclusive: true,
     });
+  });
+
+  it('gets a session cookie with a stream, which holds long after the TTL', async () => {
+    const [pool, signer] = [poolOf({ ttlSeconds: 60 }), signerOf('secret')];
+    const usual = await cookieOf(pool, 1);
+    const held = await clientAffinity(signer, pool, [['cookie', usual.split(';')[0] ?? '']], NOW);
+    const backend = pool.backends[1];
+    if (!held || !backend) throw new Error('There is no affinity');
+    const ofStream = (await affinityCookie(held, backend, { scheme: 'http', host: 'a' }, NOW, true)) ?? '';
+    const tomorrow = NOW + 86_400_000;
+    expect(ofStream).not.toContain('Max-Age');
+    expect([await heldBy(pool, usual, tomorrow), await heldBy(pool, ofStream, tomorrow)]).toEqual([
+      null,
+      { index: 1, exclusive: false },
+    ]);
   });
 
   it('gets a cookie for its own secret from a pool that edges with other secrets share', async () => {
