@@ -34,7 +34,7 @@ const HARMLESS_HEADER = /^(?:sec|cmcd|x-playback)-|user[-_]agent|idempotency/;
 
 /** Stricter than `HEADER`, because parameters such as `sort_key`, `user` and `page_token` select public content. */
 const PARAMETER =
-  /^(?:key|auth|authorization|expires|verify|hdnts|hdnea|sid)$|(?:^|[-_])sign?$|(?:api|access|auth|app|secret|subscription)[-_]?key|(?:signature|hmac|token|secret|jwt|password|credential|sess(?:ion)?[-_]?id)_{0,2}$/;
+  /^(?:key|auth|token_auth|authorization|expires|verify|hdnts|hdnea|sid)$|(?:^|[-_])sign?$|(?:api|access|auth|app|secret|subscription)[-_]?key|(?:signature|hmac|token|secret|jwt|password|credential|sess(?:ion)?[-_]?id)_{0,2}$/;
 const HARMLESS_PARAMETER = /page|next|continuation|cursor/;
 
 /** A rate limit may count by these, but they do not authenticate a client. */

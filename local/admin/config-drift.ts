@@ -8,10 +8,12 @@ import { redactConfig, redactionErrors } from '../../core/config/secrets.ts';
 import type { ConfigFileStatus, Status, StatusProblem } from '../../core/control-plane/api/status.ts';
 import type { CliInvocation } from '../../core/monitoring/status/status-text.ts';
 import { plain } from '../../core/support/text/plain-text.ts';
+import { sentence } from '../../core/support/text/sentences.ts';
 import type { ApiClient } from '../../worker/api/client.ts';
-import { driftAdvice } from '../start/config/config-warnings.ts';
+import { applyAdvice, saveAdvice } from '../start/config/config-warnings.ts';
 import { fileInUse } from '../start/config/file-in-use.ts';
 import { readNamedFile } from '../support/named-file.ts';
+import { shellQuoted } from '../support/shell-quoted.ts';
 import type { Connection } from './connection.ts';
 
 /** Returns the status with `configFile` as it is on the disk, and a warning if that differs. */
@@ -37,9 +39,13 @@ export async function withDrift(
     };
   // The user of the command may not be allowed to read the file.
   const differs = await differsOnDisk(api, path).catch(() => known.differs);
+  const { roundel, flags } = output;
+  const advice = known.differs
+    ? sentence(saveAdvice(roundel, shellQuoted(path), flags))
+    : applyAdvice(path, flags);
   return {
     status: { ...status, configFile: { ...known, differs } },
-    drift: differs ? [warning(path, driftAdvice(path, output.flags))] : [],
+    drift: differs ? [warning(path, advice)] : [],
   };
 }
 
@@ -63,12 +69,7 @@ function remoteDrift(
   { name, isShipped }: ConfigFileStatus,
   { roundel, flags }: CliInvocation,
 ): StatusProblem {
-  const command = (verb: string) => `\`${roundel} config ${verb} FILE${flags}\``;
-  return warning(
-    isShipped ? 'the deployed file' : name,
-    `${command('diff')} shows the difference, and ${command('put')} applies the file` +
-      (isShipped ? '. Deploy it if you have edited it' : ''),
-  );
+  return warning(isShipped ? 'the deployed file' : name, sentence(saveAdvice(roundel, 'FILE', flags)));
 }
 
 function warning(file: string, todo: string): StatusProblem {

@@ -190,9 +190,13 @@ export function toFailure(error: unknown, { control }: Pick<Connection, 'control
     return new Failure('unreachable', `Status ${status} from ${control}, not from an edge: is it running?`);
   if (status !== 0) {
     const kind = status >= 300 && status < 400 ? 'redirect' : 'response';
+    const challenge =
+      status === 403
+        ? '. On Cloudflare, the zone may have challenged the request: see Security Events, and turn off Bot Fight Mode'
+        : '';
     return new Failure(
       'not-an-edge',
-      `${control} is not an edge's admin API (${kind} with status ${status}): check the scheme, host and path of the URL`,
+      `${control} is not an edge's admin API (${kind} with status ${status}): check the scheme, host and path of the URL${challenge}`,
     );
   }
   if (isTimeout(error))

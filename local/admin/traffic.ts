@@ -61,7 +61,7 @@ function trafficText(
         backends.map((one) => [`${one.pool}/${one.backend}`, one.requests, failedCell(one), one.meanMs]),
       ),
     urls('failing URL', failingUrls),
-    urls('slowest URL', waitingUrls),
+    urls('URL by total wait', waitingUrls),
     failures.length > 0 && `latest failures\n${failures.map((line) => requestText(line, nowMs)).join('')}`,
   ]
     .filter((part) => part !== false)

@@ -117,7 +117,9 @@ export async function openStateFolder(
         return readOrCreateToken(join(path, 'affinity-secret'));
       } catch (error) {
         if (!(error instanceof StartError)) throw error;
-        notify(`warning: sticky sessions need ROUNDEL_AFFINITY_SECRET, because the file affinity-secret in ${path} is unusable`);
+        notify(
+          `warning: sticky sessions need ROUNDEL_AFFINITY_SECRET, because the file affinity-secret in ${path} is unusable`,
+        );
         return null;
       }
     },

@@ -1,6 +1,7 @@
 // Runs a project's wrangler with shortened output, and exits with its status.
 import { spawn } from 'node:child_process';
 import { createRequire } from 'node:module';
+import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { programFile } from '../support/repository.ts';
@@ -19,10 +20,11 @@ export function runWrangler(args: readonly string[], project: string, env: NodeJ
     stdio: 'inherit',
     env: { ...process.env, ...env },
   });
-  // Ctrl-C reaches wrangler too: wait for it to end.
-  process.on('SIGINT', () => {});
-  process.on('SIGTERM', () => wrangler.kill('SIGTERM'));
-  wrangler.on('exit', (status) => process.exit(status ?? 1));
+  // Ctrl-C reaches the whole process group, but the signal of a CI runner or a script may reach only this process.
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => wrangler.kill(signal));
+  wrangler.on('exit', (status, signal) =>
+    process.exit(status ?? 128 + (signal ? constants.signals[signal] : 0)),
+  );
 }
 
 /** A workspace may have installed it in a parent folder. */

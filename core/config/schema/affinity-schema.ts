@@ -20,7 +20,9 @@ export const affinitySchema = z.strictObject({
   ).default('roundel-affinity'),
   ttlSeconds: integer(1, 31_536_000)
     .default(3_600)
-    .describe('`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it. A WebSocket or event stream extends it to the end of the browser session.'),
+    .describe(
+      '`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it. A WebSocket or event stream extends it to the end of the browser session.',
+    ),
   sameSite: z
     .string()
     .regex(/^(?:[Ll]ax|[Ss]trict|[Nn]one)$/, 'must be "Lax", "Strict" or "None"')

@@ -78,7 +78,9 @@ const STREAM_SECONDS = 30 * 86_400;
 
 /** The rules for a response that opens such a stream. A draining backend is meant to lose its clients. */
 export const rulesForStream = <Rules extends AffinityRules>(rules: Rules, backendState: string): Rules =>
-  backendState === 'active' && rules.ttlSeconds < STREAM_SECONDS ? { ...rules, ttlSeconds: STREAM_SECONDS } : rules;
+  backendState === 'active' && rules.ttlSeconds < STREAM_SECONDS
+    ? { ...rules, ttlSeconds: STREAM_SECONDS }
+    : rules;
 
 /**
  * The claim that was issued last. A browser keeps a cookie for the host beside one for its domain, and a new cookie
@@ -119,7 +121,9 @@ export function isCookieDue(
   const own = held && backends[held.index];
   if (!own) return true;
   if (held.index === served)
- return own.state === 'active' ? held.expiresAt - nowMs < rules.ttlSeconds * 500 : outlastsTtl(held.expiresAt, rules, nowMs);
+    return own.state === 'active'
+      ? held.expiresAt - nowMs < rules.ttlSeconds * 500
+      : outlastsTtl(held.expiresAt, rules, nowMs);
   return rules.onUnavailable === 'sticky' || own.state === 'disabled' || own.weight === 0;
 }
 

@@ -1,6 +1,8 @@
 // Builds the HTTP request that delivers an alert to a webhook, and classifies the response as delivered, retryable or
 // permanently failed. Used by the Telemetry object, and by an edge that sends alerts in its place.
 
+import { utf8fromString } from '@exodus/bytes/utf8.js';
+import { decodedOnce } from '../../http/named-values.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
 import { hexOf } from '../../support/bytes/hex.ts';
 import { formatOf } from '../../support/formats/alert-formats.ts';
@@ -25,13 +27,22 @@ export interface Webhook {
   };
 }
 
+/** The runtime's `fetch` drops the credentials of a URL, which curl and Alertmanager send. */
+const USERINFO = /^(https?:\/\/)([^/?#]*)@(.*)$/is;
+
+function basicAuthOf(userinfo: string): string {
+  const credentials = decodedOnce(`${userinfo}${userinfo.includes(':') ? '' : ':'}`.replaceAll('+', '%2B'));
+  return `Basic ${utf8fromString(credentials).toBase64()}`;
+}
+
 export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: number): Webhook {
   const body = alertBody(alert, receiver);
   const seconds = Math.floor(nowMs / 1_000);
   const isDiscord = formatOf(receiver) === 'discord';
   const customHeaders = Object.entries(receiver.headers).map(([name, value]) => [name.toLowerCase(), value]);
+  const [, scheme = '', userinfo, rest = ''] = USERINFO.exec(receiver.url) ?? [];
   return {
-    url: deliveryUrlOf(receiver),
+    url: deliveryUrlOf(userinfo === undefined ? receiver : { ...receiver, url: scheme + rest }),
     textToSign: `${seconds}.${body}`,
     init: (mac) => ({
       method: 'POST',
@@ -39,6 +50,7 @@ export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: numbe
       headers: {
         // Discord may block clients that name themselves in another form.
         'user-agent': isDiscord ? `DiscordBot (Roundel, ${VERSION})` : 'Roundel',
+        ...(userinfo && { authorization: basicAuthOf(userinfo) }),
         ...Object.fromEntries(customHeaders),
         'content-type': 'application/json',
         ...(mac && { 'roundel-signature': `t=${seconds},v1=${hexOf(new Uint8Array(mac))}` }),

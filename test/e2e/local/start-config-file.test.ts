@@ -118,6 +118,8 @@ it('sees no difference after drain and enable, and a reload names the secrets th
     );
   await roundel('drain', 'web/a');
   expect(await differs()).toEqual([true, true]);
+  // A reload would undo the drain.
+  expect((await roundel('status')).stdout).toMatch(/^(?!.*reload).*config get/s);
   await roundel('enable', 'web/a');
   expect(await differs()).toEqual([false, false]);
 

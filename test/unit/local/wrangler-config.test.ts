@@ -36,7 +36,7 @@ describe('wrangler.toml', () => {
     ],
     [
       'inline tables',
-      `${original.replaceAll(/\[\[durable_objects.bindings\]\]\n.*\n.*\n/g, '')}
+      `${original.replaceAll(/\[\[?durable_objects\..*\n(.+\n)+/g, '')}
 [durable_objects]
 bindings = [\n${inlineBindings.join('')}]`,
     ],

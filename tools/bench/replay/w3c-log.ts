@@ -9,6 +9,9 @@ export const W3C_FIELDS = /^#Fields:\s*/i;
 /** @param header the line that names the columns */
 export function w3cReader(header: string): (line: string) => ReadLine {
   const names = header.replace(W3C_FIELDS, '').trim().toLowerCase().split(/\s+/);
+  // CloudFront escapes the "%" of an escape once more, and IIS does not.
+  const isCloudFront = names.some((name) => name.startsWith('x-edge-') || name === 'x-host-header');
+  const asSent = (text: string) => (isCloudFront ? text.replaceAll(/%25(?=[\da-f]{2})/gi, '%') : text);
   return (line) => {
     const values = line.split(line.includes('\t') ? '\t' : ' ');
     if (values.length !== names.length) return `has ${values.length} values for ${names.length} columns`;
@@ -21,7 +24,7 @@ export function w3cReader(header: string): (line: string) => ReadLine {
     const query = get('cs-uri-query');
     const protocol = get('cs-protocol').toLowerCase();
     const port = get('s-port');
-    const agent = decodedOnce(get('cs(user-agent)').replaceAll('+', ' '));
+    const agent = decodedOnce(asSent(get('cs(user-agent)')).replaceAll('+', ' '));
     const bytes = Number(get('sc-content-len', 'sc-bytes')) || 0;
     // IIS writes whole milliseconds, where the format has seconds.
     if (/^\d+$/.test(get('time-taken'))) named['time-taken'] += 'e-3';
@@ -36,7 +39,7 @@ export function w3cReader(header: string): (line: string) => ReadLine {
             : null,
       at: timeOf(`${get('date')}T${get('time')}Z`),
       method: get('cs-method') || 'GET',
-      url: query === '' ? path : `${path}?${query}`,
+      url: asSent(query === '' ? path : `${path}?${query}`),
       status: Number(get('sc-status')) || 0,
       bytes,
       duration: durationIn(named, bytes),

@@ -73,6 +73,7 @@ describe('credentialsOf', () => {
     '%74oken=1',
     'access_token=1',
     'api_key=1',
+    'token_auth=1',
     'apiKey=1',
     'key=1',
     'temp_url_sig=1',

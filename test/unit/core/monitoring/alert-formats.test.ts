@@ -134,6 +134,15 @@ it.each([
 });
 
 it.each([
+  ['me:p%40ss+@', `Basic ${btoa('me:p@ss+')}`],
+  ['token@', `Basic ${btoa('token:')}`],
+  ['', undefined],
+])('sends the credentials "%s" of a URL in a header', (userinfo, authorization) => {
+  const { url, init } = webhookOf(receiver({ url: `https://${userinfo}a.test/hook?to=a@b` }), alert(), 0);
+  expect([url, init(null).headers.authorization]).toEqual(['https://a.test/hook?to=a@b', authorization]);
+});
+
+it.each([
   ['pagerduty', 202, '', { isDelivered: true }],
   ['pagerduty', 400, '', { isDelivered: false, isPermanent: true }],
   ['pagerduty', 500, '', { isDelivered: false, isPermanent: false }],

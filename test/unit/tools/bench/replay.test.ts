@@ -190,6 +190,11 @@ describe('an access log', () => {
       fields: [['user-agent', 'agent 1.0']],
       target: { canonicalUrl: 'https://www.example/a?b=1' },
     });
+    const urlAfter = (columns: string) => read(`#Fields: cs-uri-stem ${columns}`, '/a%2520b FRA')[0];
+    expect(['x-edge-location', 's-sitename'].map(urlAfter)).toMatchObject([
+      { target: { canonicalUrl: expect.stringMatching(/a%20b$/) } },
+      { target: { canonicalUrl: expect.stringMatching(/a%2520b$/) } },
+    ]);
     const iis = ['#Fields: c-ip cs-method cs-uri-stem cs-uri-query s-port', '192.0.2.1 GET /a - 80'];
     expect(read(...iis)).toMatchObject([{ target: { canonicalUrl: 'http://default.example/a' } }]);
   });

@@ -86,7 +86,11 @@ describe('a new cookie', () => {
     ['is not due while the client is where it belongs', false, {}],
     ['is due in the second half of the lifetime of the old one', true, { leftMs: 49_999 }],
     ['is not due at a draining backend', false, { leftMs: 1, state: 'draining' }],
-    ['is due at a draining backend if the old one is that of a stream', true, { leftMs: 200_000, state: 'draining' }],
+    [
+      'is due at a draining backend if the old one is that of a stream',
+      true,
+      { leftMs: 200_000, state: 'draining' },
+    ],
     ['is not due for a client that went elsewhere for a while', false, { served: 1 }],
     ['is due for a client that is to stay where it went', true, { served: 1, onUnavailable: 'sticky' }],
     ['is due where the old one names a disabled backend', true, { served: 1, state: 'disabled' }],
