@@ -1,7 +1,6 @@
 // Builds the HTTP request that delivers an alert to a webhook, and classifies the response as delivered, retryable or
 // permanently failed. Used by the Telemetry object, and by an edge that sends alerts in its place.
 
-import { utf8fromString } from '@exodus/bytes/utf8.js';
 import { decodedOnce } from '../../http/named-values.ts';
 import { retryAfterMs } from '../../http/retry-after.ts';
 import { hexOf } from '../../support/bytes/hex.ts';
@@ -11,6 +10,8 @@ import type { Alert } from './alert.ts';
 import { alertBody } from './alert-body.ts';
 import type { DeliveryFailure } from './alert-tracker.ts';
 import type { ResolvedReceiver } from './receiver.ts';
+
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 
 export const WEBHOOK_TIMEOUT_MS = 10_000;
 
@@ -32,7 +33,7 @@ const USERINFO = /^(https?:\/\/)([^/?#]*)@(.*)$/is;
 
 function basicAuthOf(userinfo: string): string {
   const credentials = decodedOnce(`${userinfo}${userinfo.includes(':') ? '' : ':'}`.replaceAll('+', '%2B'));
-  return `Basic ${utf8fromString(credentials).toBase64()}`;
+  return `Basic ${new TextEncoder().encode(credentials).toBase64()}`;
 }
 
 export function webhookOf(receiver: ResolvedReceiver, alert: Alert, nowMs: number): Webhook {

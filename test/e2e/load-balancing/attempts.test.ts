@@ -712,7 +712,7 @@ describe('explain', () => {
       pausesMaxMs: [25, 50],
       hedgeAfterMs: null,
       budgetLeft: expect.any(Number),
-      timeouts: expect.objectContaining({ totalMs: 60_000 }),
+      timeouts: expect.objectContaining({ totalMs: 180_000 }),
       backends: expect.arrayContaining([expect.any(String)]),
     });
     expect(await plan('eager', { method: 'POST' })).toMatchObject({

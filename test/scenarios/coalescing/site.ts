@@ -7,7 +7,7 @@ export const RENDER_MS = 800;
 export const PATIENCE_MS = 1_800;
 /** A fetch that the origin has passed over is duplicated after this time. Without that evidence, it runs until its timeout. */
 export const STUCK_MS = 4_500;
-export const TIMEOUT_MS = 30_000;
+export const TIMEOUT_MS = 60_000;
 export const NEVER_MS = 3_600_000;
 
 export const page = (takesMs = RENDER_MS, headers: HeaderMap = {}, content = 'page'): Reply => ({

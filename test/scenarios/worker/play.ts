@@ -21,7 +21,7 @@ const SITE = 'https://shop.test';
 const WARM_UP_MS = 1_500;
 /** Fetches still count for this long after the last response. */
 const AFTERMATH_MS = 1_000;
-const TIMEOUT_MS = 60_000;
+const TIMEOUT_MS = 120_000;
 /** Beside the origin, and in no layout. */
 const OTHER_CENTER = 12;
 

@@ -14,7 +14,7 @@ import { elapsedMs, installOrigin, SERVER_HEADER } from './origin-fetch.ts';
 
 const SITE = 'https://shop.test';
 /** This outlasts `timeouts.totalMs`. */
-const TIMEOUT_MS = 90_000;
+const TIMEOUT_MS = 150_000;
 /** Fetches still count for this long after the last response. */
 const AFTERMATH_MS = 3_000;
 

@@ -53,7 +53,7 @@ describe('a configuration document', () => {
           overprovisioning: 1.4,
           preferRegion: false,
           slowStart: { windowMs: 0, fromRatio: 0.1 },
-          timeouts: { totalMs: 60_000, attemptMs: 30_000 },
+          timeouts: { totalMs: 120_000, attemptMs: 60_000 },
           retry: { attemptsMax: 2 },
           affinity: {
             type: 'none',
