@@ -315,7 +315,7 @@ export class Telemetry extends ResumableObject<TelemetryEnv> implements Telemetr
       inFlight: this.inFlight.sum(Date.now()),
       passiveHealth: this.passiveHealth.current(Date.now()),
       alertsDropped: this.watcher.droppedAlerts,
-      problems: this.watcher.openProblems,
+      problems: this.watcher.openProblems(Date.now()),
     };
   }
 

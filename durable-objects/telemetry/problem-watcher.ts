@@ -104,8 +104,8 @@ export class ProblemWatcher {
     return this.#tracker.state.dropped ?? 0;
   }
 
-  get openProblems(): OpenProblem[] {
-    return openProblemsOf(this.#tracker.state);
+  openProblems(nowMs: number): OpenProblem[] {
+    return openProblemsOf(this.#tracker.state, this.#history.read(), nowMs);
   }
 
   recorded(nowMs: number): Recorded {

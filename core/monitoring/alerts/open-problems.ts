@@ -1,18 +1,28 @@
-// The problems that the metrics export: those of which a webhook hears, whether or not one is configured.
+// The problems that the metrics export: those of which a webhook hears, or will hear if they last, whether or not one is configured.
 
-import { poolOf, rankOf } from '../problems/alert-rules.ts';
-import { isSame, type OpenProblem } from '../problems/problem.ts';
+import { dueAt, poolOf, rankOf } from '../problems/alert-rules.ts';
+import { isSame, type OpenProblem, type ProblemRecord } from '../problems/problem.ts';
 import type { AlertState } from './alert-tracker.ts';
 
-/** A problem counts from its alert until its end is sent, which is long enough for a scrape. O(problems²). */
-export function openProblemsOf({
-  open,
-  closing,
-  receivers,
-}: Pick<AlertState, 'open' | 'closing' | 'receivers'>): OpenProblem[] {
-  const isListed = (type: string) => receivers.some(({ events }) => events.includes(type));
-  return [...open, ...closing.filter(({ isEndSent }) => !isEndSent)]
-    .filter(({ type, announced, joined }) => announced ?? joined ?? isListed(type))
+/** The example rule waits for 30 s, and must still fire for a problem that was alerted and is over at once. */
+const KEPT_MS = 60_000;
+
+/** Only further failures can show that the others last, such as a burst of errors or an ejection. */
+const isLasting = (problem: ProblemRecord): boolean =>
+  problem.overAt === null && problem.lastingAt === undefined && dueAt(problem) !== null;
+
+/** `ended`: the problems that were closed. O(problems²). */
+export function openProblemsOf(
+  { open, receivers }: Pick<AlertState, 'open' | 'receivers'>,
+  ended: readonly ProblemRecord[],
+  nowMs: number,
+): OpenProblem[] {
+  const isAlerted = ({ type, announced, joined }: ProblemRecord) =>
+    (announced ?? joined) !== undefined || receivers.some(({ events }) => events.includes(type));
+  return [
+    ...open.filter((one) => isAlerted(one) || isLasting(one)),
+    ...ended.filter((one) => isAlerted(one) && Math.abs(nowMs - one.lastAt) < KEPT_MS),
+  ]
     .filter((one, i, all) => all.findIndex((other) => isSame(one, other)) === i)
     .map((one) => ({
       type: one.type,

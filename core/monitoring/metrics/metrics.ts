@@ -7,6 +7,7 @@ import type { BackupStatus, ClusterStatus } from '../../control-plane/api/status
 import type { EventType } from '../../events/event.ts';
 import { isInRotation } from '../../http/origins/in-rotation.ts';
 import { isSame, type OpenProblem, severityOf } from '../problems/problem.ts';
+import { unusablePools } from '../status/check-config.ts';
 import { isFullDisk } from '../status/incidents.ts';
 import type { Incident, Incidents } from '../status/status-inputs.ts';
 import { ConfiguredNames, OTHER } from './configured-names.ts';
@@ -95,25 +96,30 @@ export function fullDiskMetricsText(incidents: readonly Incident[]): string {
 
 function addProblems(
   text: Exposition,
-  { counted, incidents }: Pick<MetricsInputs, 'counted' | 'incidents'>,
+  {
+    counted,
+    incidents,
+    config,
+  }: Pick<MetricsInputs, 'counted' | 'incidents'> & Partial<Pick<MetricsInputs, 'config'>>,
 ): void {
   const recorded = counted?.problems ?? [];
-  // The edge alerts of these by itself. Their ids are negative.
-  const unstored = incidents
-    .filter(({ event }) => event.id < 0 && !recorded.some((one) => isSame(one, event)))
-    .map(
-      ({ event: { type, subject } }): OpenProblem => ({
-        type,
-        subject,
-        severity: severityOf(type),
-        pool: '',
-      }),
-    );
+  // What this edge knows before Telemetry does: the events that it could not store, which have negative ids, and the
+  // pools that discovery has emptied, which no event announces.
+  const own = [
+    ...incidents.flatMap(({ event: { id, type, subject } }) => (id < 0 ? { type, subject, pool: '' } : [])),
+    ...(config ? unusablePools(config) : []).map(([pool]) => ({
+      type: 'config-unusable',
+      subject: pool,
+      pool,
+    })),
+  ]
+    .filter((one) => !recorded.some((other) => isSame(one, other)))
+    .map(({ type, subject, pool }): OpenProblem => ({ type, subject, severity: severityOf(type), pool }));
   text.add(
     'roundel_problem',
     'gauge',
-    '1 for each problem that has lasted long enough for an alert, until it is resolved.',
-    [...recorded, ...unstored].map((labels) => [{ ...labels }, 1]),
+    '1 for each open problem. One that was worth an alert stays for a minute after its end.',
+    [...recorded, ...own].map((labels) => [{ ...labels }, 1]),
   );
 }
 

@@ -1,10 +1,12 @@
 // The status check for the configuration: reports one with which requests cannot be served, because it has no route or
 // a pool without a usable backend.
 
-import type { Backend } from '../../config/schema/schema.ts';
+import type { Backend, Config, Pool } from '../../config/schema/schema.ts';
 import { compileHasUsableBackend } from '../../config/warnings/pool-warnings.ts';
+import { getOwn } from '../../support/collections/get-own.ts';
 import { listed, plain } from '../../support/text/plain-text.ts';
 import { noRoute, noUsableBackend, sentence } from '../../support/text/sentences.ts';
+import { poolsOfRoute } from '../problems/failing-pools.ts';
 import { kvBytesOf } from './check-shards.ts';
 import type { Commands } from './commands.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
@@ -36,20 +38,23 @@ export function checkConfig({ pools, version, shards }: StatusInputs, commands: 
       problem('config', noRoute, `Write a configuration with a route and apply it: ${send}${rollback}`),
     ];
   }
-  const hasUsableBackend = compileHasUsableBackend(config.pools);
-  const routedPools = new Set(
-    config.routes.flatMap(({ pool, split = [] }) => [pool, ...split.map((part) => part.pool)]),
-  );
-  return [...routedPools].flatMap((name) => {
-    const pool = name !== undefined && Object.hasOwn(config.pools, name) ? config.pools[name] : undefined;
-    if (name === undefined || pool === undefined || hasUsableBackend(name)) return [];
-    const { backends, discovery } = pool;
+  return unusablePools(config).flatMap(([name, { backends, discovery }]) => {
     if (discovery !== undefined && backends.length === 0) {
       const what = noUsableBackend(name, 'discovery has found none');
       return [problem(name, what, `See the result of the last lookup: ${commands.get('health')}`)];
     }
     const why = backends.length === 0 ? 'it is empty' : listed(backends.map(whyNot));
     return [problem(name, noUsableBackend(name, why), `${remedy(name, backends, commands)}${rollback}`)];
+  });
+}
+
+/** The pools to which a route sends requests, although they have no backend in rotation. O(routes + backends). */
+export function unusablePools({ pools, routes }: Pick<Config, 'pools' | 'routes'>): [string, Pool][] {
+  const hasUsableBackend = compileHasUsableBackend(pools);
+  const routed = new Set(routes.flatMap(poolsOfRoute));
+  return [...routed].flatMap((name): [string, Pool][] => {
+    const pool = getOwn(pools, name);
+    return pool === undefined || hasUsableBackend(name) ? [] : [[name, pool]];
   });
 }
 

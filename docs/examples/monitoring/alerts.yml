@@ -2,9 +2,11 @@
 groups:
   - name: roundel
     rules:
-      # Every problem of which a webhook would hear. Roundel has waited until it lasted, and has set its severity.
+      # Every problem of which a webhook would hear. Its severity is a label of the metric.
       - alert: RoundelProblem
         expr: roundel_problem
+        # The restart of a backend is over by then.
+        for: 30s
         annotations:
           summary: "{{ $labels.type }}: {{ $labels.subject }}"
           description: "`roundel status` says what is wrong, and what to do."

@@ -11,6 +11,7 @@ import {
   metricsText,
   type TelemetryCounts,
 } from '../../../../core/monitoring/metrics/metrics.ts';
+import type { ProblemRecord } from '../../../../core/monitoring/problems/problem.ts';
 import { activeIncidents, NO_INCIDENTS, withEvent } from '../../../../core/monitoring/status/incidents.ts';
 
 describe('the text format', () => {
@@ -72,17 +73,43 @@ describe('the metrics', () => {
 
   const problemsIn = (lines: (name: string) => string[]) => lines('problem');
 
-  it('have a problem from its alert until its end is sent, without any webhook', () => {
+  it.each([
+    ['a restart only while it lasts', 15_000, [1, 0, 0, 0]],
+    ['an alerted problem until a minute after its end', 31_000, [1, 1, 1, 0]],
+  ])('have %s, without any webhook', (_, healthyAt, counts) => {
     const tracker = new AlertTracker(newAlertState());
-    const at = (nowMs: number) => {
-      tracker.announce(nowMs);
-      return problemsIn(linesOf(WEB, { problems: openProblemsOf(tracker.state) }));
-    };
-    const open = ['{type="backend-unhealthy",subject="web/a",severity="error",pool="web"} 1'];
+    const ended: ProblemRecord[] = [];
+    const line = '{type="backend-unhealthy",subject="web/a",severity="error",pool="web"} 1';
     tracker.record({ at: 0, type: 'backend-unhealthy', subject: 'web/a', detail: { reason: 'refused' } });
-    expect([at(10_000), at(30_000)]).toEqual([[], open]);
-    tracker.record({ at: 31_000, type: 'backend-healthy', subject: 'web/a', detail: {} });
-    expect([at(45_000), at(60_000)]).toEqual([open, []]);
+    const seen = [10_000, 30_000, 80_000, 100_000].map((nowMs) => {
+      if (nowMs > healthyAt)
+        tracker.record({ at: healthyAt, type: 'backend-healthy', subject: 'web/a', detail: {} });
+      ended.push(...tracker.announce(nowMs));
+      return problemsIn(linesOf(WEB, { problems: openProblemsOf(tracker.state, ended, nowMs) }));
+    });
+    expect(seen).toEqual(counts.map((count) => Array(count).fill(line)));
+  });
+
+  it('have no burst of errors, which stays open for longer than the example rule waits', () => {
+    const tracker = new AlertTracker(newAlertState());
+    const countAfter = (lastingAt: number) => {
+      const findings = [
+        { type: 'high-error-ratio', subject: 'traffic', what: '', since: 0, lastAt: lastingAt, lastingAt },
+      ];
+      tracker.observe({ type: 'check', at: 40_000, findings, rulesOut: () => false });
+      tracker.announce(40_000);
+      return openProblemsOf(tracker.state, [], 40_000).length;
+    };
+    expect([countAfter(1_000), countAfter(20_000)]).toEqual([0, 1]);
+  });
+
+  it('have a pool that discovery has emptied, once, before and after a check has found it', () => {
+    const emptied = { ...WEB, pools: { web: { discovery: { type: 'dns', name: 'a.test', port: 80 } } } };
+    const found = { type: 'config-unusable', subject: 'web', severity: 'error', pool: 'web' } as const;
+    for (const problems of [[], [found]])
+      expect(problemsIn(linesOf(emptied, { problems }))).toEqual([
+        '{type="config-unusable",subject="web",severity="error",pool="web"} 1',
+      ]);
   });
 
   it('have the problems that only the edge knows, because Telemetry is down', () => {
