@@ -94,6 +94,7 @@ function configOf(options: readonly string[], servers: readonly Server[]): Confi
     ...(has('fallback') && { fallbackPool: 'maintenance' }),
     ...(has('affinity') && { affinity: { type: 'cookie' as const } }),
     ...(has('breaker') && { circuitBreaker: { enabled: true, minRequests: 10, windowMs: 3_000 } }),
+    ...(has('timeout-30s') && { timeouts: { attemptMs: 30_000 } }),
     ...(has('queue') && { queue: { max: 50, timeoutMs: 500 } }),
   };
   return {

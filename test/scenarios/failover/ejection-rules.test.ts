@@ -36,7 +36,7 @@ const INCIDENTS: Readonly<Record<EjectionRule, Site>> = {
   'consecutive-errors': besideEmptyStandby(cell('last-500', 'standby')),
   'consecutive-errors-no-peer': cell('last-500', 'fallback'),
   unreachable: cell('kill', 'plain'),
-  unresponsive: cell('long-freeze', 'plain', 'brief'),
+  unresponsive: cell('long-freeze', 'timeout-30s', 'brief'),
 };
 
 it.each(Object.keys(INCIDENTS) as EjectionRule[])('names the rule %s', async (rule) => {

@@ -38,7 +38,7 @@ export const INCIDENTS = {
   kill: { backends: 2, faults: [fault(A, 'killed')] },
   'kill-last': { backends: 1, faults: [fault(A, 'killed')] },
   freeze: { backends: 2, pauses: [{ server: A, ...LONG }] },
-  'long-freeze': { backends: 2, only: ['plain'], pauses: [{ server: A, ...span(100_000) }] },
+  'long-freeze': { backends: 2, only: ['plain', 'timeout-30s'], pauses: [{ server: A, ...span(100_000) }] },
   'power-off': { backends: 2, only: FEW, faults: [fault(A, 'off', span(40_000))] },
   'rolling-503': {
     backends: 2,

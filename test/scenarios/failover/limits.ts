@@ -44,7 +44,9 @@ const SHORTFALLS: Rows = [
   // Isolates share neither silence nor 404s.
   [/^(freeze|power-off) .*@brief/, { slow: 45 }],
   [/^power-off plain @brief/, { failed: 55, slow: 95, extra: 48 }],
-  [/^long-freeze plain @brief/, { failed: 125, slow: 135 }],
+  // Without probes, only a timeout shows that a backend is frozen, and new isolates keep trying it until then.
+  [/^long-freeze plain @brief/, { failed: 125, slow: 200 }],
+  [/^long-freeze timeout-30s @brief/, { failed: 125, slow: 135 }],
   [/^all-404 probes @brief/, { failed: 26 }],
   // A shared ejection outlasts its backend's deploy, until the other backend is judged too.
   [/^rolling-503 plain @many/, { failed: 42 }],

@@ -77,7 +77,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     "decision.action === 'eject'",
   ),
   'silence renews a shared ejection': rule(
-    'long-freeze plain @brief',
+    'long-freeze timeout-30s @brief',
     'slow',
     `${EDGE}/slow-attempt.ts`,
     'shareAttempt(ctx',
