@@ -173,6 +173,12 @@ export const CATALOGUE = {
     message: ({ version, by }: With<'version' | 'by'>) =>
       `configuration ${version} is active, applied by ${plain(by)}`,
   },
+  'pool-changed': {
+    severity: 'info',
+    when: 'a new version has changed the pool; `detail.states` has each new `state` of a backend',
+    message: ({ subject, version, what }: With<'version' | 'what'>) =>
+      `pool ${plain(subject)}, in configuration ${version}: ${visible(what)}`,
+  },
   'config-doubtful': {
     severity: 'warning',
     when: 'a new version has a warning',
@@ -262,10 +268,14 @@ export const CATALOGUE = {
   'backend-returned': {
     severity: 'info',
     when: 'an isolate ended the ejection early, because the backend works again',
+    message: ({ subject }: With) => `backend ${plain(subject)} works again, so its ejection has ended early`,
+    repeats: 'by-subject',
   },
   'backend-enabled': {
     severity: 'info',
     when: '`enable` was called for the backend, which ends its ejections',
+    message: ({ subject, by }: With<'by'>) =>
+      `backend ${plain(subject)} was enabled by ${plain(by)}, which ends any ejection`,
   },
   'circuit-opened': {
     severity: 'warning',
@@ -586,8 +596,9 @@ export const CATALOGUE = {
 
   'server-started': {
     severity: 'info',
-    when: 'the server has started, `detail.durationMs` after it was stopped',
-    message: ({ durationMs }: With<'durationMs'>) => `the server was down for ${formatDuration(durationMs)}`,
+    when: 'the server has started, `detail.durationMs` after it was stopped; that is 0 if it was not stopped in order before',
+    message: ({ durationMs }: With<'durationMs'>) =>
+      durationMs === 0 ? null : `the server was down for ${formatDuration(durationMs)}`,
     isFromHost: true,
   },
   'process-crashed': {

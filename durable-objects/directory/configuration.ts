@@ -204,7 +204,7 @@ export class Configuration {
     deliveries.start();
     // A shard that is near capacity may be idle, and so send no report. If this fails, its next report does the same.
     if (plan.hasNewCountMax) ctx.waitUntil(this.#jobs.growIfNearCapacity().catch(() => {}));
-    this.#state.recordEvents(rules.eventsOfChange(accepted.version, edit, plan.newWarnings));
+    this.#state.recordEvents(rules.eventsOfChange(accepted.version, edit, plan));
     return { type: 'changed', ...accepted };
   }
 
@@ -229,7 +229,7 @@ export class Configuration {
   }
 
   /** Call within a transaction. */
-  #store(plan: AcceptedChange, { by }: ChangeRequest, source: Source): void {
+  #store(plan: AcceptedChange, { by, edit }: ChangeRequest, source: Source): void {
     const { meta, versions, config, bounds, propagation, shards, outbox, givenFile } = this.#state;
     const { document, before, after, resize } = plan;
     if (source.type === 'file') givenFile.record(document, source.name);
@@ -243,6 +243,7 @@ export class Configuration {
     this.#state.cluster?.recordConfigApplied();
     if (plan.isUnchanged) return;
     const { version } = versions.append(document, by, Date.now());
+    if (edit.type === 'rollback') versions.markRollback(version, edit.version);
     bounds.update(after.staleness.boundMs, version, Date.now());
     propagation.update(before.staleness.configMs, after.staleness.configMs, Date.now());
     propagation.retireGrace(longestGraceMs(before), Date.now());

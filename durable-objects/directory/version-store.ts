@@ -22,6 +22,10 @@ export class VersionStore {
     sql.exec(`CREATE TABLE IF NOT EXISTS config_versions (
       version INTEGER PRIMARY KEY, createdAt INTEGER NOT NULL, createdBy TEXT NOT NULL, document TEXT NOT NULL
     )`);
+    // Not a column, because the last release inserts its rows by position.
+    sql.exec(
+      'CREATE TABLE IF NOT EXISTS config_rollbacks (version INTEGER PRIMARY KEY, target INTEGER NOT NULL)',
+    );
     const newest = sql
       .exec<{ version: number | null }>('SELECT max(version) AS version FROM config_versions')
       .one().version;
@@ -66,10 +70,20 @@ export class VersionStore {
   }
 
   /** Newest first. */
-  list(): VersionSummary[] {
+  list(): (VersionSummary & { readonly rollbackTo?: number })[] {
     return this.#sql
-      .exec<VersionRow>('SELECT version, createdAt, createdBy FROM config_versions ORDER BY version DESC')
-      .toArray();
+      .exec<VersionRow & { target: number | null }>(
+        `SELECT version, createdAt, createdBy, target FROM config_versions LEFT JOIN config_rollbacks USING (version)
+           ORDER BY version DESC`,
+      )
+      .toArray()
+      .map(({ target, ...summary }) => (target === null ? summary : { ...summary, rollbackTo: target }));
+  }
+
+  /** Call within the transaction that appends `version`. */
+  markRollback(version: number, target: number): void {
+    this.#sql.exec('DELETE FROM config_rollbacks WHERE version < (SELECT min(version) FROM config_versions)');
+    this.#sql.exec('INSERT OR REPLACE INTO config_rollbacks VALUES (?, ?)', version, target);
   }
 
   /** Call within a transaction. If that fails, this object's memory is ahead of the storage and must be dropped. */

@@ -13,7 +13,7 @@ import type { PassiveHealth } from '../../core/monitoring/metrics/passive-health
 import { reportedHealth } from '../../core/monitoring/metrics/reported-health.ts';
 import { describeShard } from '../../core/monitoring/status/describe-shard.ts';
 import { observationOf } from '../../core/monitoring/status/findings.ts';
-import { reportAvailability } from '../../core/monitoring/status/report-availability.ts';
+import { eventsSinceStart, reportAvailability } from '../../core/monitoring/status/report-availability.ts';
 import type {
   BackendSeen,
   Incident,
@@ -89,7 +89,7 @@ function poolsOf(
   { events, passiveHealth }: OwnInputs,
   nowMs: number,
 ): PoolsSeen {
-  const eventsOf = Map.groupBy(events, ({ subject }) => subject);
+  const eventsOf = eventsSinceStart(events);
   const pools = Object.entries(config.pools).map(([name, pool]) => {
     const backends = pool.backends.map((backend): [string, BackendSeen] => {
       const subject = `${name}/${backend.id}`;

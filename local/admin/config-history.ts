@@ -26,19 +26,21 @@ export async function showHistory({ api, output }: Cli): Promise<void> {
   show(output, { ...history, versions }, () =>
     table(
       ['version', 'since', 'by', 'changes'],
-      versions.map(({ version, createdAt, createdBy, changes: sentences = [], returnsTo }) => [
-        version,
-        clockTime(createdAt, Date.now()),
-        version === 1 && createdBy === 'system' ? 'system (empty)' : createdBy,
-        `${returnsTo === undefined ? '' : `Back to version ${returnsTo}. `}${summaryOf(sentences)}`,
-      ]),
+      versions.map(
+        ({ version, createdAt, createdBy, changes: sentences = [], rollbackTo, returnsTo = rollbackTo }) => [
+          version,
+          clockTime(createdAt, Date.now()),
+          version === 1 && createdBy === 'system' ? 'system (empty)' : createdBy,
+          `${returnsTo === undefined ? '' : `Back to version ${returnsTo}. `}${summaryOf(sentences)}`,
+        ],
+      ),
     ),
   );
 }
 
 interface Described {
   readonly changes: readonly string[];
-  /** The newest earlier version with the same content. The history does not record whether a rollback made the change. */
+  /** The newest earlier version with the same content. An edit can return to it, as well as a rollback. */
   readonly returnsTo: number | undefined;
 }
 

@@ -7,7 +7,7 @@ import type { EventRecord } from '../../core/events/event.ts';
 import { bindingProblem } from '../../core/http/origins/binding.ts';
 import { availability } from '../../core/load-balancing/backend/availability.ts';
 import { NEW_RECORD } from '../../core/load-balancing/backend/record.ts';
-import { reportAvailability } from '../../core/monitoring/status/report-availability.ts';
+import { eventsSinceStart, reportAvailability } from '../../core/monitoring/status/report-availability.ts';
 import { circumstancesOf, healthStatusOf } from '../isolate/backend-condition.ts';
 import type { EdgeSnapshot } from '../isolate/edge-snapshot.ts';
 import { callObject } from './call-object.ts';
@@ -24,7 +24,7 @@ export async function eventsBySubject({
     await edge.telemetry.flush();
     return (await edge.telemetryObject().events(null, EVENTS)).events;
   }).catch(() => []);
-  return Map.groupBy(events, ({ subject }) => subject);
+  return eventsSinceStart(events);
 }
 
 interface BackendView {

@@ -23,7 +23,12 @@ export const configVersionSchema = versionSummarySchema
   .meta({ id: 'ConfigVersion' });
 
 export const historySchema = z.object({
-  versions: z.array(versionSummarySchema.extend({ createdTime: readableTime })),
+  versions: z.array(
+    versionSummarySchema.extend({
+      createdTime: readableTime,
+      rollbackTo: z.int().optional().describe('Only for a rollback: the version that it restored.'),
+    }),
+  ),
 });
 
 const warnings = fieldErrors.optional().meta({

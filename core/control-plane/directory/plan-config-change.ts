@@ -27,6 +27,7 @@ import {
   planShippedLayout,
   type ResizePlan,
 } from './plan-resize.ts';
+import { poolEvents } from './pool-events.ts';
 
 /** The most warnings of one version that become events. */
 export const WARNING_EVENTS_MAX = 20;
@@ -222,10 +223,11 @@ function without(warnings: readonly FieldError[], known: readonly FieldError[]):
 export function eventsOfChange(
   { version, createdAt: at, createdBy: by }: VersionSummary,
   edit: ConfigEdit,
-  newWarnings: readonly FieldError[],
+  { before, after, newWarnings }: Pick<AcceptedChange, 'before' | 'after' | 'newWarnings'>,
 ): NewEvent[] {
   return [
     { at, type: 'config-changed', subject: `v${version}`, detail: { version, by, edit: edit.type } },
+    ...poolEvents(before, after, version, at),
     ...newWarnings.slice(0, WARNING_EVENTS_MAX).map(({ path, message }) => ({
       at,
       type: 'config-doubtful' as const,

@@ -4,7 +4,7 @@
 import type { Backend, Pool } from '../../config/schema/schema.ts';
 import type { Status } from '../../control-plane/api/status.ts';
 import { isDiscovered } from '../../control-plane/discovery/discovered-backends.ts';
-import { detailOf, type EventType, type StoredEvent } from '../../events/event.ts';
+import { detailOf, type EventType, isProblemEvent, type StoredEvent } from '../../events/event.ts';
 import { BINDING_ADVICE, bindingProblem } from '../../http/origins/binding.ts';
 import { isTlsFailure } from '../../http/origins/failure-cause.ts';
 import { isInRotation } from '../../http/origins/in-rotation.ts';
@@ -28,6 +28,7 @@ import { type BackendSeen, newestEvent, type Problem, type StatusInputs } from '
 const BACKENDS_SHOWN_MAX = 10;
 /** Older failures are no longer reported. */
 const RECENT_MS = 60_000;
+const INTERVAL_MS = 10_000;
 const FAILURES = ['origin-unreachable', 'origin-protocol', 'origin-timeout'] as const;
 const SLOW_ADVICE = 'does not respond in time: check its load and the network, or raise the timeout';
 const TLS_ADVICE =
@@ -157,8 +158,9 @@ function outlierFault(
   backend: Backend,
   fault: BackendFault | null,
   attempts: PoolAttempts,
-  { events, nowMs }: StatusInputs,
+  inputs: StatusInputs,
 ): BackendFault | null {
+  const { events, nowMs } = inputs;
   // A backend that is down or too slow has a more exact message.
   if (fault && (isError(fault) || fault.type === 'circuit-open')) return null;
   if (fault?.type === 'down' ? fault.event : fault?.type === 'ejected' && fault.isSlow) return null;
@@ -185,7 +187,19 @@ function outlierFault(
     : '';
   const ejected = type === 'ejected' ? `, and is ejected${namedRule(fault?.rule)}` : '';
   const what = `backend ${plain(subject)} fails far more often than its peers${ejected}${counts}`;
-  return { backend, type, what, since: compared?.since ?? event?.at ?? null, event, isOutlier: true };
+  const since = compared ? firstFailureAt(subject, compared.since, inputs) : (event?.at ?? null);
+  return { backend, type, what, since, event, isOutlier: true };
+}
+
+/** Attempts are counted in intervals, whose start lies before the failures. Failed requests and events have exact times. */
+function firstFailureAt(subject: string, intervalAt: number, { events, recorded }: StatusInputs): number {
+  const times = [
+    ...(recorded?.runs ?? []).map(({ since }) => since),
+    ...(events.type === 'known' ? events.value : [])
+      .filter((one) => one.subject === subject && isProblemEvent(one.type))
+      .map(({ at }) => at),
+  ].filter((at) => at >= intervalAt && at < intervalAt + INTERVAL_MS);
+  return times.length === 0 ? intervalAt : Math.min(...times);
 }
 
 function missingPagesFault(

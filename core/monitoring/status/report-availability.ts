@@ -25,6 +25,19 @@ const WAYS_BACK: Readonly<Record<AvailabilityState, string | null>> = {
   up: null,
 };
 
+/**
+ * The events that still bear on the isolates' records, by subject. A start replaces all isolates, except in a cluster,
+ * where the event names its server and the other servers keep theirs. O(n).
+ */
+export function eventsSinceStart(events: readonly EventRecord[]): Map<string, EventRecord[]> {
+  const starts = events.filter(({ type, detail }) => type === 'server-started' && !detail.server);
+  const startedAt = Math.max(Number.NEGATIVE_INFINITY, ...starts.map(({ at }) => at));
+  return Map.groupBy(
+    events.filter(({ at }) => at >= startedAt),
+    ({ subject }) => subject,
+  );
+}
+
 /** `events`: those about this backend, in any order. O(n log n). */
 export function reportAvailability(
   own: BackendRecord,
@@ -39,8 +52,12 @@ export function reportAvailability(
       return replayed ? step(record, replayed, event.at) : record;
     }, NEW_RECORD);
   const [here, elsewhere] = [availability(own, known, nowMs), availability(logged, known, nowMs)];
-  const { state, cause, rule, until } =
-    BACKEND_STATES.indexOf(elsewhere.state) < BACKEND_STATES.indexOf(here.state) ? elsewhere : here;
+  // Whichever isolate responds, the answer must be the same.
+  const isWorseElsewhere =
+    elsewhere.state === here.state
+      ? (elsewhere.until ?? 0) > (here.until ?? 0)
+      : BACKEND_STATES.indexOf(elsewhere.state) < BACKEND_STATES.indexOf(here.state);
+  const { state, cause, rule, until } = isWorseElsewhere ? elsewhere : here;
   return {
     state,
     cause,

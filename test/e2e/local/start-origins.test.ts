@@ -17,7 +17,7 @@ import { ApiClient } from '../../../worker/api/client.ts';
 import { endAllStarts, runStart } from '../../support/local/start-command.ts';
 import { startLocalServer } from '../../support/origins/local-server.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
-import { waitUntil } from '../../support/wait-until.ts';
+import { LONG_EJECTION, waitUntil } from '../../support/wait-until.ts';
 
 let folder = '';
 beforeEach(() => {
@@ -167,6 +167,27 @@ describe('--origin', () => {
       ...(advice.exec(problems[0]?.todo ?? '')?.[0].split(' ') ?? []),
     );
     expect(await second.text('/', proxied)).toBe('https 192.0.2.7');
+  });
+
+  it('reports no ejection that a crash has ended', { tags: 'slow' }, async () => {
+    const serve = (status: number) => origin((_, response) => response.writeHead(status).end());
+    const backends = [await serve(200), await serve(500)].map(({ url }, i) => ({ id: `b${i}`, url }));
+    write('site.json', {
+      pools: { web: { backends, outlier: LONG_EJECTION } },
+      routes: [{ id: 'all', pool: 'web' }],
+    });
+    const stateAt = async ({ health }: ApiClient) =>
+      (await health()).pools.web?.backends.b1?.availability?.state;
+    const first = await start('--config', 'site.json');
+    await waitUntil(async () => {
+      await first.text('/');
+      return (await first.api.events()).events.some(({ type }) => type === 'backend-ejected');
+    });
+    expect(await stateAt(first.api)).toBe('ejected');
+    first.signalGroup('SIGKILL');
+    await first.ended;
+    const second = await start('--config', 'site.json');
+    await waitUntil(async () => (await stateAt(second.api)) === 'up');
   });
 
   it('gives the cache of a new state one replica, which later starts keep', { tags: 'slow' }, async () => {

@@ -120,9 +120,40 @@ describe('planning a change of the configuration', () => {
     expect(second.newWarnings).toEqual([]);
   });
 
+  it('says what has changed in a pool, without the values of its settings', () => {
+    const backends = ['a', 'b', 'c', 'd'].map((id) => ({ id, url: `https://${id}.example.com` }));
+    const [a, b, c, d] = backends;
+    const document = { ...DOCUMENT, pools: { web: { backends: backends.slice(0, 3) }, same: POOL } };
+    const health = { path: '/?key=secret' };
+    const edit = merge({
+      pools: { web: { backends: [{ ...a, state: 'draining' }, { ...b, weight: 2 }, d], health } },
+    });
+    const [, ...events] = eventsOfChange({ version: 8, createdAt: 5, createdBy: 'ann' }, edit, {
+      before: accepted(NEW_BOUND, { document }).after,
+      after: accepted(edit, { document }).after,
+      newWarnings: [],
+    });
+    const what = expect.stringMatching(
+      new RegExp(`drained.* a;.*weight.* b; added.* d; removed.* ${c?.id};.* health`),
+    );
+    expect(events).toEqual([
+      {
+        at: 5,
+        type: 'pool-changed',
+        subject: 'web',
+        detail: { version: 8, what, states: { a: 'draining', d: 'active' } },
+      },
+    ]);
+    expect(JSON.stringify(events)).not.toContain('secret');
+  });
+
   it('announces a version with one event, and one for each of its first new warnings', () => {
     const warnings = Array.from({ length: 30 }, (_, index) => ({ path: `routes.${index}`, message: 'odd' }));
-    const events = eventsOfChange({ version: 8, createdAt: 5, createdBy: 'ann' }, NEW_BOUND, warnings);
+    const events = eventsOfChange({ version: 8, createdAt: 5, createdBy: 'ann' }, NEW_BOUND, {
+      before: accepted(NEW_BOUND).after,
+      after: accepted(NEW_BOUND).after,
+      newWarnings: warnings,
+    });
     expect(events).toHaveLength(1 + WARNING_EVENTS_MAX);
     expect(events.slice(0, 2)).toEqual([
       { at: 5, type: 'config-changed', subject: 'v8', detail: { version: 8, by: 'ann', edit: 'merge' } },

@@ -725,6 +725,16 @@ describe('a backend that fails far more often than its peers', () => {
     expect(named({ tens: tensOf(0, 1) })).toEqual([]);
   });
 
+  it('is dated by its first failure, not by the start of the interval that counts it', () => {
+    const stats = known({ seconds: [], durations: { all: { p50Ms: 1, p99Ms: 1 } }, tens: tensOf() });
+    const failedAt = (...times: number[]) =>
+      known(times.map((at, id) => ({ id, at, type: 'origin-protocol', subject: 'web/a', detail: {} })));
+    const sinceOf = (events: StatusInputs['events']) =>
+      status({ stats, events }).problems.find(({ kind }) => kind === 'backend-failing')?.since;
+    expect(sinceOf(failedAt(NOW - 112_000, NOW - 114_000, NOW - 200_000))).toBe(NOW - 114_000);
+    expect(sinceOf(failedAt(NOW - 100_000))).toBe(NOW - 120_000);
+  });
+
   it('is compared only with the peers that serve something', () => {
     const of = (attempts: number, failed: number) => ({ ...ten(failed), attempts });
     const afterTen = (b: object, c: object) =>
