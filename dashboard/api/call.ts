@@ -26,6 +26,13 @@ export function sendSession(next: string | null): void {
 export const authorizationOf = (session: string | null): Record<string, string> =>
   session === null ? {} : { authorization: `Session ${session}` };
 
+/** Signing in, explaining, probing and dry runs are POSTs or PUTs too, but change nothing. */
+const isChange = (path: string, { method = 'GET', query, json }: CallOptions): boolean =>
+  method !== 'GET' &&
+  !/^\/(session|v1\/explain(\/token)?|v1\/pools\/[^/]+\/probe)$/.test(path) &&
+  !query?.dryRun &&
+  !(json as { readonly dryRun?: boolean } | undefined)?.dryRun;
+
 class PageClient extends ApiClient {
   override async request(path: string, options: CallOptions = {}): Promise<Response> {
     const isRead = (options.method ?? 'GET') === 'GET';
@@ -40,9 +47,9 @@ class PageClient extends ApiClient {
       if (status === 0)
         throw new ApiError(
           0,
-          isRead
-            ? 'The edge is not responding'
-            : 'No response from the edge: the change may have been applied',
+          isChange(path, options)
+            ? 'No response from the edge: the change may have been applied'
+            : 'The edge is not responding',
         );
       // A proxy's response on behalf of a dead edge does not show that the edge is up.
       if (problem === null) throw new ApiError(0, `A proxy in front of the edge returned ${status}`);

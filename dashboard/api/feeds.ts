@@ -8,12 +8,10 @@ import { api } from './call.ts';
 import { ConfigChanges } from './config-changes.ts';
 import { EdgeClock } from './edge-clock.ts';
 import { Feed } from './feed.ts';
-import { joinEvents } from './join-events.ts';
+import { EVENTS_KEPT, joinEvents } from './join-events.ts';
 import { joinStats, knownUntil } from './join-stats.ts';
 
 const EVENTS = 200;
-/** The first page is larger, because during an outage its beginning lies further back. */
-const EVENTS_AT_FIRST = 1_000;
 
 const feed = <T>(everyMs: number, read: (before: T | null) => Promise<T>): Feed<T> =>
   new Feed(everyMs, read, () => document.hidden);
@@ -57,8 +55,12 @@ export const health = feed(10_000, () => api.health());
 export const shards = feed(10_000, () => api.shardsAndJob());
 
 export const events = feed<readonly ApiEvent[]>(3_000, async (before) => {
-  const { events: fresh } = await api.events({ limit: before === null ? EVENTS_AT_FIRST : EVENTS });
-  return joinEvents(before, fresh);
+  if (before !== null) {
+    const { events: fresh, cursor } = await api.events({ limit: EVENTS });
+    if (cursor === null || before.some(({ id }) => id === fresh.at(-1)?.id)) return joinEvents(before, fresh);
+  }
+  // At first, and after a pause in which more happened than a small page holds: the list must have no gap.
+  return (await api.events({ limit: EVENTS_KEPT })).events;
 });
 
 /** The value keeps its identity while the version is unchanged. */

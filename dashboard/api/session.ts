@@ -2,6 +2,7 @@
 // which views and buttons are shown.
 
 import type { Session } from '../../core/control-plane/api/common.ts';
+import { ApiError } from '../../worker/api/client.ts';
 import { api, authorizationOf, sendSession, whenSignedOut } from './call.ts';
 import { Store } from './store.ts';
 
@@ -63,6 +64,8 @@ export function resumeSession(): void {
 
 /** Rejects with an ApiError when the token is refused. */
 export async function signIn(token: string): Promise<void> {
+  // `fetch` would refuse to send it, which looks like a lost connection.
+  if (/[^ -\xff]/.test(token)) throw new ApiError(401, 'No token has such characters');
   setSignedIn(await api.openSession(token));
 }
 

@@ -6,17 +6,18 @@ import type { Problem } from '../../core/monitoring/status/status-inputs.ts';
 import { status } from '../api/feeds.ts';
 import { useFeed, useNow, useRights, useSession, useSilence, useStore } from '../api/hooks.ts';
 import { signOut } from '../api/session.ts';
-import { linkOfSubject, linkTo, type PageRoute, VIEWS, type View, viewsFor } from '../browser/route.ts';
+import { linkOfSubject, linkTo, VIEWS, type View, viewsFor } from '../browser/route.ts';
 import { switchTheme, theme } from '../browser/theme.ts';
+import { mayDiscardUnsaved } from '../browser/unsaved.ts';
 import { Sign } from '../parts/sign.tsx';
 import { clock } from '../words/times.ts';
 
-export function Head({ route }: { readonly route: PageRoute }) {
+export function Head({ current }: { readonly current: View }) {
   const [isOpen, setOpen] = useState(false);
   const views = viewsFor(useRights());
   const edge = useSession();
   const severities = useWorstSeverities();
-  useEffect(() => setOpen(false), [route]);
+  useEffect(() => setOpen(false), [current]);
   return (
     <header class="head">
       <a class="name" href={linkTo(views[0] ?? 'overview')}>
@@ -30,12 +31,17 @@ export function Head({ route }: { readonly route: PageRoute }) {
         aria-controls="nav"
         onClick={() => setOpen(!isOpen)}
       >
-        {VIEWS[route.view]}
+        {VIEWS[current]}
         <span aria-hidden="true">▾</span>
       </button>
       <nav class={`nav ${isOpen ? 'open' : ''}`} id="nav" aria-label="Views">
         {views.map((view) => (
-          <a key={view} href={linkTo(view)} {...(view === route.view ? { 'aria-current': 'page' } : {})}>
+          <a
+            key={view}
+            href={linkTo(view)}
+            aria-current={view === current ? 'page' : undefined}
+            onClick={() => setOpen(false)}
+          >
             {VIEWS[view]}
             {severities.get(view) === 'error' && <Sign name="bad" word="has an error" />}
             {severities.get(view) === 'warning' && <Sign name="warn" word="has a warning" />}
@@ -59,7 +65,7 @@ function Buttons() {
       <button type="button" class="plain" onClick={switchTheme}>
         {current === 'dark' ? 'Light theme' : 'Dark theme'}
       </button>
-      <button type="button" class="plain" onClick={() => void signOut()}>
+      <button type="button" class="plain" onClick={() => mayDiscardUnsaved() && void signOut()}>
         Sign out
       </button>
     </>

@@ -1,7 +1,7 @@
 // The dashboard's root component: the sign-in form, or for a signed-in user the header, the status banner and the view
 // that the URL selects.
 import type { ComponentType } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import { resetAll, stats } from '../api/feeds.ts';
 import { useRights, useSilence, useStore } from '../api/hooks.ts';
 import { session } from '../api/session.ts';
@@ -55,12 +55,13 @@ function Views() {
   const views = viewsFor(rights);
   const view = views.includes(route.view) ? route.view : (views[0] ?? 'overview');
   const Current = PAGES[view];
+  useLayoutEffect(() => void scrollTo(0, 0), [view]);
   return (
     <div class={isStale ? 'old' : ''}>
       <button type="button" class="skip plain" onClick={() => document.getElementById('main')?.focus()}>
         Skip to content
       </button>
-      <Head route={{ ...route, view }} />
+      <Head current={view} />
       {rights.mayRead && <StatusBanner isSlim={view !== 'overview'} />}
       <main id="main" tabIndex={-1}>
         <Current chosen={view === route.view ? route.chosen : []} />

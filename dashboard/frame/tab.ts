@@ -1,4 +1,5 @@
 // Shows the overall status in the title and the icon of the browser tab.
+import type { Status } from '../../core/control-plane/api/status.ts';
 import { isUrgent } from '../../core/monitoring/status/by-impact.ts';
 import { config, status } from '../api/feeds.ts';
 import { statusHeadline } from '../parts/problem-groups.ts';
@@ -11,11 +12,10 @@ icon.rel = 'icon';
 icon.href = 'data:,';
 document.head.append(icon);
 
-/** Returns a function that stops the updates. */
+/** Returns a function that stops the updates, and takes the status out of the tab. */
 export function showStatusInTab(): () => void {
   let shown = '';
-  const show = () => {
-    const { value } = status.loaded;
+  const showStatus = (value: Status | null) => {
     const isWell = value?.ok && !value.problems.some(isUrgent);
     const colour = COLOURS[value === null ? 'unknown' : isWell ? 'ok' : 'bad'];
     document.title =
@@ -27,9 +27,11 @@ export function showStatusInTab(): () => void {
       '<circle cx="10" cy="10" r="7"/><path d="M0 10h20"/></g></svg>';
     icon.href = `data:image/svg+xml,${encodeURIComponent(picture)}`;
   };
+  const show = () => showStatus(status.loaded.value);
   show();
   const ends = [status.subscribe(show), config.subscribe(show)];
   return () => {
     for (const end of ends) end();
+    showStatus(null);
   };
 }

@@ -1,12 +1,13 @@
 // Builds the rows of the dashboard's backend tables, worst first: each backend's state from GET health and GET status,
 // and its traffic figures from GET stats.
 
-import type { BackendHealth, Health } from '../../core/control-plane/api/status.ts';
-import type { Stats } from '../../core/control-plane/api/telemetry.ts';
+import type { BackendHealth, Health, PastProblem } from '../../core/control-plane/api/status.ts';
+import type { ApiEvent, Stats } from '../../core/control-plane/api/telemetry.ts';
 import { perSecond } from '../../core/monitoring/status/figures-window.ts';
 import type { Problem } from '../../core/monitoring/status/status-inputs.ts';
 import { namedRule } from '../../core/support/text/sentences.ts';
 import { lastTenSeconds, ownValue } from '../plots/series.ts';
+import { lastEjection, lastSetting } from './state-times.ts';
 
 /** Worst first. */
 const STATES = [
@@ -59,11 +60,25 @@ export interface RowInputs {
   readonly health: Pick<Health, 'pools'>;
   readonly stats: Stats | null;
   readonly problems: readonly Problem[];
+  /** Only for `since`. The events are newest first. */
+  readonly events?: readonly ApiEvent[];
+  readonly history?: readonly PastProblem[];
   readonly nowMs: number;
 }
 
 /** Sorts pools by their worst backend and then by name, and the backends of each pool by state and then by id. */
-export function backendRows({ health, stats, problems, nowMs }: RowInputs): BackendRow[] {
+export function backendRows({
+  health,
+  stats,
+  problems,
+  events = [],
+  history = [],
+  nowMs,
+}: RowInputs): BackendRow[] {
+  const eventsOf = Map.groupBy(events, ({ subject }) => subject);
+  const resolvedAt = new Map(
+    history.toSorted((a, b) => a.endedAt - b.endedAt).map((one) => [one.subject, one.endedAt]),
+  );
   const bySubject = new Map(problems.toReversed().map((problem) => [problem.subject, problem]));
   const failingSince = problems.find(({ subject }) => subject === 'traffic')?.since;
   const pools = Object.entries(health.pools).map(([pool, { backends }]) =>
@@ -76,7 +91,14 @@ export function backendRows({ health, stats, problems, nowMs }: RowInputs): Back
           pool,
           id,
           state,
-          ...causeOf(state, seen, problem),
+          since: sinceOf(state, seen, problem, nowMs, {
+            ejection: lastEjection(
+              [`${pool}/${id}`, 'server'].flatMap((subject) => eventsOf.get(subject) ?? []),
+            ),
+            setting: lastSetting(eventsOf.get(pool) ?? [], id),
+            resolvedAt: resolvedAt.get(`${pool}/${id}`),
+          }),
+          reason: reasonOf(state, seen, problem),
           isProblem: isProblem(state),
           perSecond: stats && requestRateOf(stats, pool, id, state),
           failedRatio: failedRatioOf(
@@ -99,20 +121,42 @@ export function backendRows({ health, stats, problems, nowMs }: RowInputs): Back
     .flat();
 }
 
-/** Since when and why a backend is in its state. The health check's time and reason fit only the states that it decides. */
-function causeOf(
+interface Past {
+  readonly ejection: ReturnType<typeof lastEjection>;
+  readonly setting: ReturnType<typeof lastSetting>;
+  /** When its last problem ended. */
+  readonly resolvedAt: number | undefined;
+}
+
+/** Rather no time than an earlier one: an operator who counts from it may stop a draining server too soon. */
+function sinceOf(
   state: BackendState,
   seen: BackendHealth,
   problem: Problem | undefined,
-): Pick<BackendRow, 'since' | 'reason'> {
-  // The API does not say when a drain began. An operator who counted from an earlier time would stop the server too soon.
-  if (isAdministrative(state)) return { since: null, reason: 'set in the configuration' };
-  if (isProblem(state) && state !== 'unhealthy')
-    return {
-      since: problem?.since ?? null,
-      reason: problem?.what ?? `too many requests failed${namedRule(seen.availability?.rule)}`,
-    };
-  return { since: seen.since, reason: seen.reason };
+  nowMs: number,
+  { ejection, setting, resolvedAt = 0 }: Past,
+): number | null {
+  if (isAdministrative(state)) return setting?.state === state ? setting.at : null;
+  if (state === 'ejected') {
+    // The health may be some seconds old, and the events too.
+    const isThisOne =
+      ejection !== null && ejection.until >= Math.min(nowMs, seen.availability?.until ?? nowMs);
+    return isThisOne ? ejection.since : (seen.sharedEjection?.at ?? null);
+  }
+  if (state === 'unhealthy') return seen.since;
+  const returnedAt = Math.max(
+    setting?.at ?? 0,
+    ejection !== null && ejection.until <= nowMs ? ejection.until : 0,
+  );
+  if (isProblem(state)) return problem?.since ? Math.max(problem.since, returnedAt) : null;
+  return seen.since === null ? null : Math.max(seen.since, returnedAt, resolvedAt);
+}
+
+/** The health check's reason fits only the states that it decides. */
+function reasonOf(state: BackendState, seen: BackendHealth, problem: Problem | undefined): string {
+  if (isAdministrative(state)) return 'set in the configuration';
+  if (!isProblem(state) || state === 'unhealthy') return seen.reason;
+  return problem?.what ?? `too many requests failed${namedRule(seen.availability?.rule)}`;
 }
 
 /** After a drain, the average of five minutes would show traffic that the backend has stopped getting. */

@@ -21,7 +21,7 @@ export interface Line {
 const PAUSE_MS = 60_000;
 
 /** `events` is newest first. Events without a message are left out. O(events). */
-export function linesOf(events: readonly ApiEvent[], max: number): Line[] {
+export function linesOf(events: readonly ApiEvent[]): Line[] {
   const lines: Line[] = [];
   const open = new Map<string, { times: number; since: number; backends: Set<string> }>();
   for (const { id, at, type, subject, detail, words, isTrouble } of events) {
@@ -42,5 +42,5 @@ export function linesOf(events: readonly ApiEvent[], max: number): Line[] {
     open.set(key, line);
     lines.push(line);
   }
-  return lines.slice(0, max);
+  return lines;
 }

@@ -3,6 +3,7 @@
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../../worker/api/client.ts';
 import { piecesOf } from '../words/headline.ts';
+import { useReveal } from './use-reveal.ts';
 
 export interface SectionProps {
   readonly title: ComponentChildren;
@@ -12,6 +13,8 @@ export interface SectionProps {
   readonly error?: ApiError | null;
   /** Its data has not arrived yet. */
   readonly isLoading?: boolean;
+  /** If the user has opened this section, what it shows. The page scrolls to it when that changes. */
+  readonly opened?: string | undefined;
   readonly children?: ComponentChildren;
 }
 
@@ -21,10 +24,12 @@ export function Section({
   class: more = '',
   error = null,
   isLoading = false,
+  opened,
   children,
 }: SectionProps) {
+  const panel = useReveal(opened);
   return (
-    <section class={`section ${more}`}>
+    <section ref={panel} class={`section ${more}`}>
       <header>
         <h2>{title}</h2>
         {note !== undefined && <p class="note">{note}</p>}

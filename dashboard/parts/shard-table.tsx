@@ -24,7 +24,12 @@ export function ShardTable({ shards, isSingleHost, isDetailed = false, chosen = 
   const ofReplicas = replicaColumns(shards, isSingleHost).map(
     ({ title, replicasOf }): Column<Shard> => [
       title,
-      (shard) => replicasOf(shard).map((replica) => <ReplicaStateLabel key={replica.id} replica={replica} />),
+      (shard) =>
+        replicasOf(shard).map((replica) => (
+          <div key={replica.id}>
+            <ReplicaStateLabel replica={replica} />
+          </div>
+        )),
       '',
     ],
   );

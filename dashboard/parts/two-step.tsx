@@ -2,6 +2,7 @@
 // first click arms it, the second runs it.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import { ConfirmButton } from './confirm-button.tsx';
 
 export interface TwoStepProps {
   readonly name: string;
@@ -29,14 +30,9 @@ export function TwoStep({
   };
   return (
     <li>
-      <button
-        type="button"
-        class={`do danger ${isArmed ? 'main' : ''}`}
-        disabled={isDisabled}
-        onClick={click}
-      >
+      <ConfirmButton isArmed={isArmed} isDisabled={isDisabled} isDangerous onClick={click}>
         {isArmed ? confirmLabel : name}
-      </button>
+      </ConfirmButton>
       <div>
         {children}
         {isArmed && (

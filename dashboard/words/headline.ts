@@ -11,10 +11,6 @@ export function headlineOf(summary: string): string {
   return more === '' ? claim : `${claim}, ${more.slice(1, -1)}`;
 }
 
-/** What `headlineOf` leaves out: the reason, or else the whole URL. */
-export const reasonOf = (what: string): string =>
-  /(?<=: ).*/.exec(what)?.[0] ?? /https?:.*?(?=,? failed$)/.exec(what)?.[0] ?? '';
-
 /** Such as "the command (POST config/rollback)". */
 export function commandName(command: string): string {
   const [, method = 'GET', path] = /^curl (?:-X (\w+) )?.*?\/v1\/([^"]*)"/.exec(command) ?? [];

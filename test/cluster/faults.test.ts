@@ -215,7 +215,8 @@ it.concurrent('names a dead server until it returns, also under another address'
   await tab.goto(second.running.dashboardUrl);
   await tab.getByLabel('Token').fill(SECRETS.ROUNDEL_ADMIN_TOKEN);
   await tab.getByRole('button', { name: 'Sign in', exact: true }).click();
-  await tab.locator('p', { has: tab.getByRole('img', { name: 'Unreachable' }), hasText: name }).waitFor();
+  await tab.getByText(`Server ${name} is unreachable`).first().waitFor();
+  await tab.getByText(/^ ?Bucket s3:\S+ is reachable/).waitFor();
   await browser.close();
 
   const moved = `127.0.0.1:${await reservePort()}`;

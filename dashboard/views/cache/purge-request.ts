@@ -34,6 +34,12 @@ export function purgeRequest(selector: Selector, text: string, isSoft: boolean):
   return { [selector]: lines, ...soft };
 }
 
+/** Words the edge's objection to a value for the form, which has one field and no paths such as `urls[0]`. */
+export function refusalText(selector: Selector, message: string): string {
+  const { name, example } = SELECTORS[selector];
+  return `${name}: ${message}.${example === '' ? '' : ` Example: ${example}`}`;
+}
+
 /** Describes the result of a dry run. */
 export function previewText({ matched }: PurgePreview): string {
   if (matched === null) return 'Too many entries to count, or a shard is not responding.';

@@ -6,6 +6,7 @@ import type { Purged, PurgePreview } from '../../../core/control-plane/api/purge
 import { plain } from '../../../core/support/text/plain-text.ts';
 import { api } from '../../api/call.ts';
 import { useRights } from '../../api/hooks.ts';
+import { ConfirmButton } from '../../parts/confirm-button.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { useAction } from '../../parts/use-action.ts';
 import { count, formatInteger, NARROW_SPACE } from '../../words/numbers.ts';
@@ -15,6 +16,7 @@ import {
   type PurgePrefill,
   previewText,
   purgeRequest,
+  refusalText,
   SELECTORS,
   type Selector,
 } from './purge-request.ts';
@@ -53,6 +55,7 @@ export function Purge({ prefill = null }: PurgeProps) {
     setArmed(false);
     setPreview(null);
     setDone(null);
+    if (!action.isRunning) action.clear();
   };
   const choose = (next: Selector) => {
     setSelector(next);
@@ -121,9 +124,9 @@ export function Purge({ prefill = null }: PurgeProps) {
               onInput={(event) => write(event.currentTarget.value)}
             />
           )}
-          <button type="submit" class={`do ${isArmed ? 'main' : ''}`} disabled={action.isBlocked}>
-            {action.isRunning ? 'Purging …' : isArmed ? confirmation?.button : 'Purge'}
-          </button>
+          <ConfirmButton isArmed={isArmed} isDisabled={action.isBlocked}>
+            {isArmed ? confirmation?.button : action.isRunning ? 'Please wait …' : 'Purge'}
+          </ConfirmButton>
           {selector !== 'all' && (
             <button
               type="button"
@@ -167,7 +170,13 @@ export function Purge({ prefill = null }: PurgeProps) {
           </p>
         )}
       </div>
-      {action.error !== null && <Failure error={action.error} />}
+      {action.error?.problem?.errors?.[0] ? (
+        <p class="bad" role="alert">
+          {refusalText(selector, action.error.problem.errors[0].message)}
+        </p>
+      ) : (
+        action.error !== null && <Failure error={action.error} />
+      )}
       {action.error?.problem?.purgeId != null && (
         <p>
           It continues in the background.{' '}

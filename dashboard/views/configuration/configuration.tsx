@@ -16,7 +16,7 @@ export function Configuration({ chosen: [chosen] }: { readonly chosen: readonly 
   return (
     <>
       <Title current={value} />
-      <RouteList key={value.version} version={value.version} />
+      <RouteList version={value.version} />
       <Edit current={value}>
         <History current={value} chosen={chosen} />
       </Edit>

@@ -143,7 +143,7 @@ function Pending({ draft, onLocate }: PendingProps) {
           Apply as version {base.version + 1}
         </button>
         {isChanged && (
-          <button type="button" class="plain" onClick={() => draft.rebase(base, false)}>
+          <button type="button" class="plain" onClick={() => draft.rebase(newer ?? base, false)}>
             Discard my changes
           </button>
         )}

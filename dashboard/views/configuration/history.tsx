@@ -13,6 +13,7 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { useRetry } from '../../parts/use-retry.ts';
 import { authorText } from '../../words/authors.ts';
 import { clock } from '../../words/times.ts';
 import { movedKeys } from './moved-keys.ts';
@@ -36,15 +37,16 @@ export function History({ current, chosen }: HistoryProps) {
   const old = all.find(({ version }) => String(version) === chosen && version !== current.version);
   return (
     <>
-      {old && <OldVersion key={`${old.version} ${current.version}`} old={old} current={current} />}
+      {old && <OldVersion key={old.version} old={old} current={current} />}
       <Section title="History" error={error}>
         <ol class="history" aria-label="Versions">
-          {shown.map(({ version, createdAt, createdBy }) => (
+          {shown.map(({ version, createdAt, createdBy, rollbackTo }) => (
             <li key={version} class={String(version) === chosen ? 'on' : ''}>
               <p>
                 <b>Version {version}</b>
                 <span class="soft">
                   {clock.moment(createdAt, nowMs)}, by {authorText(createdBy)}
+                  {rollbackTo !== undefined && `, a rollback to version ${rollbackTo}`}
                 </span>
                 {version === current.version ? (
                   <span>in use</span>
@@ -72,7 +74,8 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
   const previewAction = useAction();
   const action = useAction();
   const [tried, setTried] = useState<(Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>) | null>(null);
-  useEffect(() => {
+  const [triedAt, setTriedAt] = useState<number | null>(null);
+  const preview = async () => {
     // Only administrators may request a dry run; other users get only the diff.
     const loadPreview = mayChange
       ? () => api.rollBack(version, { dryRun: true })
@@ -80,15 +83,25 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
           const { config } = await api.config(version);
           return { diff: diffConfigs(current.config, config) };
         };
-    void previewAction.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(loadPreview).then(setTried);
-  }, []);
+    const result = await previewAction.run<Pick<DryRun, 'diff' | 'warnings'> & Partial<DryRun>>(loadPreview);
+    if (result === null) return;
+    setTried(result);
+    setTriedAt(current.version);
+  };
+  useEffect(() => void preview(), [current.version]);
+  useRetry(previewAction.error, () => void preview());
   const rollBack = async () => {
     const headers = { 'if-match': versionTag(current.version) };
     const done = await action.run(() => api.rollBack(version, { headers }));
     if (done !== null) location.hash = linkTo('configuration');
   };
   return (
-    <Section title={`Rollback to version ${version}`} note="what would change" error={previewAction.error}>
+    <Section
+      title={`Rollback to version ${version}`}
+      note="what would change"
+      opened={tried === null ? 'loading' : 'loaded'}
+      error={previewAction.error}
+    >
       {tried !== null && (
         <>
           {tried.diff.length === 0 ? <p>No differences.</p> : <Changes changes={tried.diff} />}
@@ -98,9 +111,11 @@ function OldVersion({ old: { version }, current }: OldVersionProps) {
       {mayChange && tried !== null && tried.diff.length > 0 && (
         <ul class="acts">
           <TwoStep
+            // A confirmation is for the difference that was shown.
+            key={current.version}
             name={`Roll back to version ${version}`}
             confirmLabel="Roll back now"
-            isDisabled={action.isBlocked}
+            isDisabled={action.isBlocked || triedAt !== current.version}
             onConfirm={() => void rollBack()}
           >
             <p>

@@ -5,6 +5,7 @@ import { api } from '../../api/call.ts';
 import { RouteName } from '../../parts/route-name.tsx';
 import { Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
+import { useRetry } from '../../parts/use-retry.ts';
 import { type Route, routeSummaries } from './route-summaries.ts';
 
 const SHOWN = 8;
@@ -12,12 +13,19 @@ const SHOWN = 8;
 export function RouteList({ version }: { readonly version: number }) {
   const [routes, setRoutes] = useState<readonly Route[] | null>(null);
   const [error, setError] = useState<ApiError | null>(null);
+  const [tries, setTries] = useState(0);
   useEffect(() => {
+    let isWanted = true;
+    setError(null);
     // Merging `routeDefaults` here would need the whole schema in the page.
     api
       .json<{ config: { routes?: Route[] } }>(`/v1/config/versions/${version}`, { query: { effective: 1 } })
-      .then(({ config }) => setRoutes(config.routes ?? []), setError);
-  }, [version]);
+      .then(({ config }) => isWanted && setRoutes(config.routes ?? []), setError);
+    return () => {
+      isWanted = false;
+    };
+  }, [version, tries]);
+  useRetry(error, () => setTries(tries + 1));
   const { shown, showAll } = useShown(routeSummaries(routes ?? []), SHOWN, 'routes');
   if (routes?.length === 0) return null;
   return (

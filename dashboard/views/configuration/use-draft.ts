@@ -1,15 +1,20 @@
 // The draft of the configuration while it is edited: its base version, whether the edge would accept it, and whether a
 // newer version was applied meanwhile.
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ConfigVersion, DryRun } from '../../../core/control-plane/api/config.ts';
 import { ApiError, versionTag } from '../../../worker/api/client.ts';
 import { api } from '../../api/call.ts';
+import { useUnsaved } from '../../browser/unsaved.ts';
+import { useRetry } from '../../parts/use-retry.ts';
 import { jsonText } from '../../words/json-text.ts';
 
 /** The debounce time from the last keystroke to the dry run. */
 const PAUSE_MS = 400;
 
-const textOf = ({ config }: ConfigVersion): string => jsonText(config);
+function editedFrom(base: ConfigVersion) {
+  const original = jsonText(base.config);
+  return { base, original, text: original };
+}
 
 export interface Draft {
   /** The version that the draft is compared with, and may replace. */
@@ -30,34 +35,37 @@ export interface Draft {
 }
 
 export function useDraft(current: ConfigVersion): Draft {
-  const [base, setBase] = useState(current);
-  const [text, setText] = useState(() => textOf(current));
+  const [{ base, original, text }, setEdited] = useUnsaved(
+    'the configuration',
+    () => editedFrom(current),
+    (edited) => edited.text !== edited.original,
+  );
   const [tried, setTried] = useState<DryRun | ApiError | null>(null);
   const [isApplying, setApplying] = useState(false);
-  const original = useMemo(() => textOf(base), [base]);
   const isChanged = text !== original;
-  const rebase = (version: ConfigVersion, keepsText: boolean) => {
-    setBase(version);
-    if (!keepsText) setText(textOf(version));
-  };
+  const rebase = (version: ConfigVersion, keepsText: boolean) =>
+    setEdited({ ...editedFrom(version), ...(keepsText && { text }) });
   useEffect(() => {
     // The draft is unchanged, so nothing is lost.
     if (!isChanged && current.version !== base.version) rebase(current, false);
   }, [current.version]);
 
   const newest = useRef(0);
+  const check = () => {
+    const round = newest.current;
+    const showResult = (result: DryRun | ApiError) => round === newest.current && setTried(result);
+    api.putConfig(text, { dryRun: true }).then(showResult, (error) => {
+      showResult(error instanceof ApiError ? error : new ApiError(0, String(error)));
+    });
+  };
   useEffect(() => {
-    const round = ++newest.current;
+    newest.current++;
     setTried(null);
     if (!isChanged) return;
-    const timer = setTimeout(() => {
-      const showResult = (result: DryRun | ApiError) => round === newest.current && setTried(result);
-      api.putConfig(text, { dryRun: true }).then(showResult, (error) => {
-        showResult(error instanceof ApiError ? error : new ApiError(0, String(error)));
-      });
-    }, PAUSE_MS);
+    const timer = setTimeout(check, PAUSE_MS);
     return () => clearTimeout(timer);
   }, [text, base.version]);
+  useRetry(tried instanceof ApiError ? tried : null, check);
 
   const apply = async () => {
     setApplying(true);
@@ -82,7 +90,7 @@ export function useDraft(current: ConfigVersion): Draft {
     isChanged,
     tried,
     newer: isOvertaken ? current : null,
-    write: setText,
+    write: (next) => setEdited({ base, original, text: next }),
     rebase,
     apply,
   };

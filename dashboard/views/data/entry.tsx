@@ -7,16 +7,18 @@ import { ApiError, kvPath } from '../../../worker/api/client.ts';
 import { api } from '../../api/call.ts';
 import { edgeClock } from '../../api/feeds.ts';
 import { useNow } from '../../api/hooks.ts';
+import { useUnsaved } from '../../browser/unsaved.ts';
 import { saveFile } from '../../parts/save-file.ts';
 import { Failure, Section } from '../../parts/section.tsx';
 import { TwoStep } from '../../parts/two-step.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { useRetry } from '../../parts/use-retry.ts';
 import { plainJson } from '../../words/json-text.ts';
 import { bytes } from '../../words/numbers.ts';
 import { clock, formatTimeSpan } from '../../words/times.ts';
 import { EntryFields } from './entry-fields.tsx';
 import { type EntryForm, formOf, NEW_ENTRY, patchOf, TYPE_NAMES, tagsIn } from './entry-form.ts';
-import type { Scope } from './scope.ts';
+import { type Scope, scopeText } from './scope.ts';
 
 interface EntryProps {
   readonly scope: Scope;
@@ -24,10 +26,15 @@ interface EntryProps {
   readonly onChange: (name: string | null) => void;
 }
 
-export function NewEntry({ scope: { namespace, group }, onChange }: EntryProps) {
+export function NewEntry({ scope, onChange }: EntryProps) {
+  const { namespace, group } = scope;
   const action = useAction();
-  const [name, setName] = useState('');
-  const [fields, setFields] = useState(NEW_ENTRY.fields);
+  const empty = { name: '', fields: NEW_ENTRY.fields };
+  const [{ name, fields }, setEdited] = useUnsaved(
+    `a new key in ${scopeText(scope)}`,
+    () => empty,
+    (edited) => edited.name !== '' || edited.fields.value !== '',
+  );
   const create = async (event: SubmitEvent) => {
     event.preventDefault();
     const done = await action.run(() =>
@@ -38,7 +45,9 @@ export function NewEntry({ scope: { namespace, group }, onChange }: EntryProps) 
         body: fields.value,
       }),
     );
-    if (done !== null) onChange(name);
+    if (done === null) return;
+    setEdited(empty);
+    onChange(name);
   };
   const { error } = action;
   return (
@@ -46,9 +55,19 @@ export function NewEntry({ scope: { namespace, group }, onChange }: EntryProps) 
       <form class="entry" onSubmit={(event) => void create(event)}>
         <label>
           Key
-          <input class="code" required value={name} onInput={(event) => setName(event.currentTarget.value)} />
+          <input
+            class="code"
+            required
+            value={name}
+            onInput={(event) => setEdited({ name: event.currentTarget.value, fields })}
+          />
         </label>
-        <EntryFields type="string" format={NEW_ENTRY.format} fields={fields} onFields={setFields} />
+        <EntryFields
+          type="string"
+          format={NEW_ENTRY.format}
+          fields={fields}
+          onFields={(next) => setEdited({ name, fields: next })}
+        />
         <div class="form">
           <button type="submit" class="do main" disabled={action.isBlocked}>
             Create
@@ -71,6 +90,8 @@ export function NewEntry({ scope: { namespace, group }, onChange }: EntryProps) 
 interface Loaded {
   readonly entry: Entry;
   readonly form: EntryForm;
+  /** As edited. */
+  readonly fields: EntryForm['fields'];
   /** By `performance.now()`. */
   readonly readAt: number;
 }
@@ -78,24 +99,27 @@ interface Loaded {
 export function EditEntry({ scope, name, onChange }: EntryProps & { readonly name: string }) {
   const { namespace, group } = scope;
   const action = useAction();
-  const [loaded, setLoaded] = useState<Loaded | null>(null);
-  const [fields, setFields] = useState(NEW_ENTRY.fields);
+  const [loaded, setLoaded] = useUnsaved<Loaded | null>(
+    `the key ${name} in ${scopeText(scope)}`,
+    () => null,
+    (one) => one !== null && Object.keys(patchOf(one.form, one.fields)).length > 0,
+  );
   const [isSaved, setSaved] = useState(false);
   const factsRef = useRef<HTMLDivElement>(null);
   const read = async () => {
     const entry = await action.run(() => api.entry(namespace, name, group));
     if (entry === null) return;
     const form = formOf(entry);
-    setLoaded({ entry, form, readAt: performance.now() });
-    setFields(form.fields);
+    setLoaded({ entry, form, fields: form.fields, readAt: performance.now() });
   };
-  useEffect(() => void read(), []);
+  useEffect(() => void (loaded ?? read()), []);
+  useRetry(loaded === null ? action.error : null, () => void read());
   // The key may have been chosen far down a long list.
   useEffect(() => factsRef.current?.scrollIntoView({ block: 'nearest' }), [loaded === null]);
   const title = <span class="code">{plain(name)}</span>;
   if (loaded === null) return <Section title={title} error={action.error} />;
 
-  const { entry, form } = loaded;
+  const { entry, form, fields } = loaded;
   const patch = patchOf(form, fields);
   const isChanged = Object.keys(patch).length > 0;
   const save = async (event: SubmitEvent) => {
@@ -108,7 +132,9 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
   };
   const remove = async () => {
     const call = { method: 'DELETE', query: { group }, headers: { 'if-match': entry.etag } };
-    if ((await action.run(() => api.request(kvPath(namespace, name), call))) !== null) onChange(null);
+    if ((await action.run(() => api.request(kvPath(namespace, name), call))) === null) return;
+    setLoaded(null);
+    onChange(null);
   };
   // A link would not send the session.
   const download = async () => {
@@ -128,11 +154,21 @@ export function EditEntry({ scope, name, onChange }: EntryProps & { readonly nam
         <Facts loaded={loaded} />
       </div>
       <form class="entry" onSubmit={(event) => void save(event)}>
-        <EntryFields type={entry.type} format={form.format} fields={fields} onFields={setFields} />
+        <EntryFields
+          type={entry.type}
+          format={form.format}
+          fields={fields}
+          onFields={(next) => setLoaded({ ...loaded, fields: next })}
+        />
         <div class="form">
           <button type="submit" class="do main" disabled={!isChanged || action.isBlocked}>
             Save
           </button>
+          {isChanged && (
+            <button type="button" class="plain" onClick={() => setLoaded({ ...loaded, fields: form.fields })}>
+              Discard my changes
+            </button>
+          )}
           <span class="soft" role="status">
             {isSaved && !isChanged ? 'Saved.' : 'What you do not edit stays as it is.'}
           </span>

@@ -1,6 +1,7 @@
 // A hook that loads a cursor-paginated listing of the admin API, and appends a page each time the user asks for more.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type Action, useAction } from '../../parts/use-action.ts';
+import { useRetry } from '../../parts/use-retry.ts';
 
 interface Page<T> {
   readonly items: readonly T[];
@@ -38,5 +39,6 @@ export function usePages<T>(
       setKnown({ items: [...(before?.items ?? []), ...next.items], cursor: next.cursor });
   };
   useEffect(() => void load(null), inputs);
+  useRetry(known === null ? action.error : null, () => void load(null));
   return { items: known?.items ?? null, more: known?.cursor == null ? null : () => void load(known), action };
 }

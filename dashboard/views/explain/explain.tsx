@@ -14,6 +14,7 @@ import { Failure, Section } from '../../parts/section.tsx';
 import { useShown } from '../../parts/show-all.tsx';
 import { cutName, Table } from '../../parts/table.tsx';
 import { useAction } from '../../parts/use-action.ts';
+import { useReveal } from '../../parts/use-reveal.ts';
 import { lacksValues, VALUES_MISSING } from '../../words/urls.ts';
 import { isTruncated } from '../cache/demand-text.ts';
 import { Candidates } from './candidates.tsx';
@@ -119,8 +120,9 @@ export function Explain({ chosen: [linkedMethod = 'GET', linkedUrl] }: Pick<Page
 
 function ExplainResult({ explained }: { readonly explained: Explained | Explanation }) {
   const { candidates, cacheKey } = explained;
+  const panel = useReveal<HTMLDivElement>('id' in explained ? explained.id : undefined);
   return (
-    <div class="explanation" role="status">
+    <div ref={panel} class="explanation" role="status">
       <ol class="lineway">
         {stopsOf(explained).map(({ name, what, why, isProblem = false }) => (
           <li key={name + what}>

@@ -1,9 +1,8 @@
 // The first view: what is wrong and what to do, the traffic, backends, shards, events and the configuration.
 
-import { config, events, shards, status } from '../../api/feeds.ts';
+import { config, shards, status } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
-import { linesOf } from '../../parts/event-lines.ts';
-import { Events } from '../../parts/events.tsx';
+import { EventLog } from '../../parts/event-log.tsx';
 import { Section } from '../../parts/section.tsx';
 import { hasProblem, ShardTable } from '../../parts/shard-table.tsx';
 import { count } from '../../words/numbers.ts';
@@ -14,7 +13,6 @@ import { Problems } from './problems.tsx';
 import { Servers } from './servers.tsx';
 import { TrafficPlots } from './traffic-plots.tsx';
 
-const EVENTS_SHOWN = 10;
 /** Above it, healthy shards are only counted. */
 const SHARDS_SHOWN = 16;
 
@@ -53,17 +51,5 @@ function Shards() {
   );
 }
 
-function RecentEvents() {
-  const { value, error } = useFeed(events);
-  const latest = useFeed(config).value?.version;
-  // The latest change has a section of its own.
-  const lines = linesOf(value ?? [], EVENTS_SHOWN).map((line) =>
-    line.version === latest ? { ...line, version: null } : line,
-  );
-  return (
-    <Section title="Events" note={lines.length === EVENTS_SHOWN ? 'latest 10' : undefined} error={error}>
-      {value !== null && lines.length === 0 && <p class="soft">No events yet.</p>}
-      <Events lines={lines} />
-    </Section>
-  );
-}
+/** The latest change has a section of its own. */
+const RecentEvents = () => <EventLog title="Events" knownVersion={useFeed(config).value?.version} />;

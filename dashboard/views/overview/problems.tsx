@@ -3,21 +3,14 @@
 import { useState } from 'preact/hooks';
 import { isUrgent } from '../../../core/monitoring/status/by-impact.ts';
 import { plain } from '../../../core/support/text/plain-text.ts';
-import { sentence } from '../../../core/support/text/sentences.ts';
 import { config, health, status } from '../../api/feeds.ts';
 import { useFeed, useNow } from '../../api/hooks.ts';
 import { linkOfSubject, linkTo } from '../../browser/route.ts';
-import {
-  causesOf,
-  groupProblems,
-  type ProblemGroup,
-  type ProblemRow,
-  statusHeadline,
-} from '../../parts/problem-groups.ts';
+import { causesOf, groupProblems, type ProblemGroup, type ProblemRow } from '../../parts/problem-groups.ts';
 import { useShown } from '../../parts/show-all.tsx';
 import { Sign } from '../../parts/sign.tsx';
 import { ownValue } from '../../plots/series.ts';
-import { commandName, headlineOf, piecesOf, probedPool, reasonOf } from '../../words/headline.ts';
+import { commandName, piecesOf, probedPool } from '../../words/headline.ts';
 import { count, formatInteger } from '../../words/numbers.ts';
 import { formatTimeSpan } from '../../words/times.ts';
 import { ChangeBefore } from './history.tsx';
@@ -32,18 +25,16 @@ export function Problems() {
   const rows = value === null ? [] : groupProblems(value, used);
   const { shown, showAll } = useShown(rows, SHOWN, 'problems');
   if (value === null || rows.length === 0) return null;
-  const headline = statusHeadline(value, used);
   const pools = Object.keys(value?.pools ?? {});
   return (
     <>
       <ol class="problems" aria-label="Problems, worst first">
         {shown.map((row) => (
           <Row
-            key={'backendProblems' in row ? row.subject : `${row.subject} ${row.what}`}
+            key={keyOf(row, rows)}
             row={row}
             pools={pools}
             namesChange={row === rows.find((other) => versionBefore(other) === versionBefore(row))}
-            isInBanner={row === rows[0] && headline.startsWith(headlineOf(row.what))}
           />
         ))}
       </ol>
@@ -52,17 +43,21 @@ export function Problems() {
   );
 }
 
+const nameOf = (row: ProblemRow): string => `${'backendProblems' in row ? 'group' : row.kind} ${row.subject}`;
+
+/** Not by its sentence, whose counts change with each refresh: the row would lose its focus and its state. */
+const keyOf = (row: ProblemRow, rows: readonly ProblemRow[]): string =>
+  `${nameOf(row)} ${rows.filter((other) => nameOf(other) === nameOf(row)).indexOf(row)}`;
+
 const versionBefore = (row: ProblemRow) => ('change' in row ? row.change?.version : undefined);
 
 interface RowProps {
   readonly row: ProblemRow;
   readonly pools: readonly string[];
-  /** The banner just above has its claim and its start, so the row has only the rest. */
-  readonly isInBanner?: boolean;
   readonly namesChange?: boolean;
 }
 
-function Row({ row, pools, isInBanner = false, namesChange = false }: RowProps) {
+function Row({ row, pools, namesChange = false }: RowProps) {
   const nowMs = useNow();
   const [isOpen, setOpen] = useState(false);
   const { subject, since, what } = row;
@@ -71,11 +66,7 @@ function Row({ row, pools, isInBanner = false, namesChange = false }: RowProps) 
     <li>
       <Sign name={isUrgent(row) ? 'bad' : 'warn'} word={isUrgent(row) ? 'Error' : 'Warning'} />
       <p>
-        {isInBanner ? (
-          !isGroup && <Reason row={row} pools={pools} />
-        ) : (
-          <b>{isGroup ? what : linked(row, pools)}</b>
-        )}
+        <b>{isGroup ? what : linked(row, pools)}</b>
         {isGroup && <Causes pool={subject} />}
         {namesChange && !isGroup && row.change && since !== null && (
           <ChangeBefore change={row.change} since={since} />
@@ -86,9 +77,7 @@ function Row({ row, pools, isInBanner = false, namesChange = false }: RowProps) 
       ) : (
         <Todo text={row.todo} subject={subject} />
       )}
-      <p class="when num soft">
-        {since === null || isInBanner ? '' : `for ${formatTimeSpan(nowMs - since)}`}
-      </p>
+      <p class="when num soft">{since === null ? '' : `for ${formatTimeSpan(nowMs - since)}`}</p>
       {isGroup && isOpen && (
         <ol class="problems grouped">
           {row.backendProblems.map((problem) => (
@@ -100,17 +89,6 @@ function Row({ row, pools, isInBanner = false, namesChange = false }: RowProps) 
   );
 }
 
-function Reason({ row: { subject, what }, pools }: RowProps) {
-  const to = subject === 'traffic' ? null : linkOfSubject(subject, pools);
-  const reason = reasonOf(what);
-  return (
-    <>
-      {reason.startsWith('http') ? `The URL is ${reason}` : sentence(reason)}{' '}
-      {to !== null && <a href={to}>({plain(subject)})</a>}
-    </>
-  );
-}
-
 function Causes({ pool }: { readonly pool: string }) {
   const seen = ownValue(useFeed(health).value?.pools, pool);
   const causes = causesOf(seen?.backends ?? {}, useNow());
@@ -118,7 +96,7 @@ function Causes({ pool }: { readonly pool: string }) {
     .slice(0, CAUSES_SHOWN)
     .map(({ cause, backends }) => `${plain(cause)} (${formatInteger(backends)})`);
   const more = causes.length > CAUSES_SHOWN ? [count(causes.length - CAUSES_SHOWN, 'other cause')] : [];
-  return <span class="detail">{sentence([...named, ...more].join('; '))}</span>;
+  return <span class="detail">{[...named, ...more].join('; ')}</span>;
 }
 
 interface GroupTodoProps {

@@ -10,12 +10,25 @@ export function Servers() {
   const { server, servers, bucket } = cluster;
   return (
     <Section title="Cluster" note={`as seen from ${server}`}>
-      {[...servers, { ...bucket, address: bucket.url }].map(({ address, isReachable }) => (
-        <p key={address}>
-          <Sign name={isReachable ? 'ok' : 'bad'} word={isReachable ? 'Reachable' : 'Unreachable'} />{' '}
-          <code>{address}</code>
-        </p>
-      ))}
+      <ul class="servers">
+        {servers.map(({ address, isReachable }) => (
+          <Member key={address} kind="Server" address={address} isReachable={isReachable} />
+        ))}
+        <Member kind="Bucket" address={bucket.url} isReachable={bucket.isReachable} />
+      </ul>
     </Section>
+  );
+}
+
+function Member({
+  kind,
+  address,
+  isReachable,
+}: Readonly<{ kind: string; address: string; isReachable: boolean }>) {
+  return (
+    <li>
+      <Sign name={isReachable ? 'ok' : 'bad'} /> {kind} <code>{address}</code>{' '}
+      {isReachable ? <span class="soft">is reachable</span> : <b class="bad">is unreachable</b>}
+    </li>
   );
 }

@@ -9,6 +9,7 @@ import { stats } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { type BackendRow, isProblem } from '../../parts/backend-rows.ts';
 import { State } from '../../parts/backend-state.tsx';
+import { ConfirmButton } from '../../parts/confirm-button.tsx';
 import { Failure, Section } from '../../parts/section.tsx';
 import { type Action, useAction } from '../../parts/use-action.ts';
 import { Plot } from '../../plots/plot.tsx';
@@ -33,6 +34,8 @@ export interface BackendPanelProps {
   readonly target: Target;
   readonly pool: PoolDocument;
   readonly row: BackendRow;
+  /** By the user, and not by default. */
+  readonly isChosen: boolean;
   readonly backend: BackendDocument;
   readonly health: BackendHealth;
   readonly isProbed: boolean;
@@ -45,7 +48,11 @@ export function BackendPanel(props: BackendPanelProps) {
   const { row, backend, health, isProbed } = props;
   const { mayChange } = useRights();
   return (
-    <Section title={backend.id} note={<span class="code">{backend.url}</span>}>
+    <Section
+      title={backend.id}
+      opened={props.isChosen ? backend.id : undefined}
+      note={<span class="code">{backend.url}</span>}
+    >
       <Facts row={row} backend={backend} health={health} />
       {mayChange && isProbed && <ProbeNow pool={row.pool} id={row.id} />}
       <Traffic row={row} />
@@ -64,16 +71,15 @@ export function BackendPanel(props: BackendPanelProps) {
 function Facts({ row, backend, health }: Pick<BackendPanelProps, 'row' | 'backend' | 'health'>) {
   const nowMs = useNow();
   const { since, reason } = row;
-  const { availability, ejectedUntil, vantages } = health;
+  const { availability, vantages } = health;
+  const leftMs = row.state === 'ejected' ? (availability?.until ?? 0) - nowMs : 0;
   return (
     <dl class="facts">
       <dt>State</dt>
       <dd>
         <State state={row.state} />
         {since !== null && ` since ${clock.moment(since, nowMs)}`}
-        {row.state === 'ejected' &&
-          ejectedUntil !== null &&
-          `, for another ${formatTimeSpan(ejectedUntil - nowMs)}`}
+        {leftMs > 0 && `, for another ${formatTimeSpan(leftMs)}`}
       </dd>
       <dt>Reason</dt>
       <dd>{reason}</dd>
@@ -232,14 +238,9 @@ function Act({ row, name, situation, isPreview, onPreview, action }: ActProps) {
   const title = ACTIONS[name].name;
   return (
     <li>
-      <button
-        type="button"
-        class={`do ${isPreview ? 'main' : ''}`}
-        disabled={action.isBlocked}
-        onClick={() => void click()}
-      >
+      <ConfirmButton isArmed={isPreview} isDisabled={action.isBlocked} onClick={() => void click()}>
         {isPreview ? `${title} now` : title}
-      </button>
+      </ConfirmButton>
       <div>
         <ConsequenceText consequence={consequenceOf(name, situation)} />
         {isPreview && <Warnings warnings={warnings} />}

@@ -23,14 +23,17 @@ export interface BackendTableProps {
   readonly stats: Stats | null;
   /** The configured shares, by backend id. */
   readonly shares: ReadonlyMap<string, number>;
+  /** When the configuration last changed, epoch ms. */
+  readonly configuredAt: number;
 }
 
-export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableProps) {
+export function BackendTable({ rows: all, chosen, stats, shares, configuredAt }: BackendTableProps) {
   const filter = useBackendFilter(all);
   const { table, rows } = useSteadyRows(filter.rows);
   const { shown, showAll } = useShown(rows, SHOWN, 'backends', ({ id }) => id === chosen);
   const nowMs = useNow();
-  const { period, perSecond, shares: traffic } = poolTraffic(stats, all);
+  const { since: countedAt, perSecond, shares: traffic } = poolTraffic(stats, all, configuredAt);
+  const period = countedAt === null ? 'last five minutes' : `shares since ${clock.moment(countedAt, nowMs)}`;
   const scale = barScale([...traffic.values(), ...shares.values()]);
   const linkOf = ({ pool, id }: BackendRow) => (
     <a class="cut" href={linkTo('pools', pool, id)} title={id} aria-current={id === chosen || undefined}>
@@ -47,7 +50,7 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
     );
   };
   return (
-    <Section title="Backends" note={`${formatDecimal(perSecond)} requests/s, last ${period}`}>
+    <Section title="Backends" note={`${formatDecimal(perSecond)} requests/s, ${period}`}>
       {filter.controls}
       {traffic.size > 0 && (
         <p class="soft small wide bar-legend">
@@ -63,9 +66,9 @@ export function BackendTable({ rows: all, chosen, stats, shares }: BackendTableP
           ['Backend', linkOf, 'named'],
           ['State', ({ state }) => <State state={state} />, ''],
           ['Since', ({ since }) => (since === null ? '–' : clock.moment(since, nowMs)), 'wide whole'],
-          ['Traffic share', shareOf, 'num wide'],
+          ['Share', shareOf],
           ['Configured', ({ id }) => percent(shares.get(id) ?? 0), 'num wide'],
-          ['p99 ms', ({ p99Ms }) => formatDecimal(p99Ms)],
+          ['p99 ms', ({ p99Ms }) => formatDecimal(p99Ms), 'num wide'],
           [
             'Failed',
             (row) => (row.failedRatio === 0 ? <span class="soft">0</span> : percent(row.failedRatio)),

@@ -10,6 +10,7 @@ import type { DryRun } from '../../../core/control-plane/api/config.ts';
 import { HASHING } from '../../../core/strategy-traits.ts';
 import { sentence } from '../../../core/support/text/sentences.ts';
 import { Changes } from '../../parts/changes.tsx';
+import { ConfirmButton } from '../../parts/confirm-button.tsx';
 import { Failure } from '../../parts/section.tsx';
 import { cutName, Table } from '../../parts/table.tsx';
 import { ownValue } from '../../plots/series.ts';
@@ -84,9 +85,9 @@ export function ChangeForm({
         action.error !== null && <Failure error={action.error} />
       )}
       <div class="form">
-        <button type="submit" class={`do ${isArmed ? 'main' : ''}`} disabled={action.isBlocked}>
+        <ConfirmButton isArmed={isArmed} isDisabled={action.isBlocked}>
           {isArmed ? confirmLabel : previewLabel}
-        </button>
+        </ConfirmButton>
         <button type="button" class="plain" onClick={onCancel}>
           Cancel
         </button>

@@ -11,7 +11,7 @@ import {
   addBackend,
   type BackendFields,
   isFirstOfSplit,
-  NO_BACKEND,
+  newBackendOf,
   removeBackend,
   setStrategy,
   setWeight,
@@ -38,7 +38,7 @@ function weightHint(pool: PoolDocument): string {
 const MORE_SETTINGS = ['priority', 'region', 'hostHeader', 'binding'] as const;
 
 export function AddBackend({ target, pool, onClose }: PoolFormProps) {
-  const [fields, setFields] = useState(NO_BACKEND);
+  const [fields, setFields] = useState(() => newBackendOf(pool));
   const onApplied = () => {
     location.hash = linkTo('pools', target.name, fields.id.trim());
     onClose();
@@ -60,7 +60,7 @@ export function AddBackend({ target, pool, onClose }: PoolFormProps) {
       ? { ...error, message: 'the pool already has a backend with this ID' }
       : error,
   );
-  const [isExpanded, setExpanded] = useState(false);
+  const [isExpanded, setExpanded] = useState(fields.hostHeader !== '');
   const hasHiddenError = MORE_SETTINGS.some((name) => bound(name).errors.length > 0);
   return (
     <ChangeForm
@@ -88,7 +88,11 @@ export function AddBackend({ target, pool, onClose }: PoolFormProps) {
             isNumber
             {...bound('priority')}
           />
-          <Field label="Host header" hint="Default: the host of the URL." {...bound('hostHeader')} />
+          <Field
+            label="Host header"
+            hint={pool.passHost ? "Default: the client's Host." : 'Default: the host of the URL.'}
+            {...bound('hostHeader')}
+          />
           <Field label="Region" hint="Such as weur or EU." {...bound('region')} />
           <Field
             label="Binding"

@@ -19,6 +19,12 @@ export const NO_BACKEND = {
 };
 export type BackendFields = Readonly<typeof NO_BACKEND>;
 
+/** A new backend runs the same application as the others, so it starts with the Host that they all have. */
+export function newBackendOf({ backends = [] }: PoolDocument): BackendFields {
+  const [hostHeader = '', ...others] = new Set(backends.map((one) => one.hostHeader));
+  return { ...NO_BACKEND, hostHeader: others.length === 0 ? hostHeader : '' };
+}
+
 /** Other text is sent as it is, so that the edge rejects it at its field. */
 const numberIn = (text: string): number | string => (/^-?\d*\.?\d+$/.test(text.trim()) ? Number(text) : text);
 

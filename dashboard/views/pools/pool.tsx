@@ -6,11 +6,12 @@ import { useMemo, useState } from 'preact/hooks';
 import type { PoolDocument } from '../../../core/config/schema/schema.ts';
 import type { BackendHealth } from '../../../core/control-plane/api/status.ts';
 import { HASHING } from '../../../core/strategy-traits.ts';
-import { stats, status } from '../../api/feeds.ts';
+import { events, stats, status } from '../../api/feeds.ts';
 import { useFeed, useNow, useRights } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
 import { backendRows } from '../../parts/backend-rows.ts';
 import { Section } from '../../parts/section.tsx';
+import { useChoice } from '../../parts/use-choice.ts';
 import { ownValue } from '../../plots/series.ts';
 import { formatInteger } from '../../words/numbers.ts';
 import { formatTimeSpan } from '../../words/times.ts';
@@ -102,18 +103,25 @@ function Backends({ target, pool: configured, health: reported, chosen, children
   const health = useMemo(() => healthOf(pool, reported), [pool, reported]);
   const [preview, setPreview] = useState<{ readonly id: string; readonly action: ActionName } | null>(null);
   const seen = useFeed(stats).value;
-  const problems = useFeed(status).value?.problems ?? [];
+  const { problems = [], history = [] } = useFeed(status).value ?? {};
+  const log = useFeed(events).value ?? [];
   const nowMs = useNow();
   const all = backendRows({
     health: { pools: { [name]: { backends: health } } },
     stats: seen,
     problems,
+    history,
+    events: log,
     nowMs,
   });
   const down = all.filter(({ state }) => state === 'unhealthy' || state === 'ejected').map(({ id }) => id);
   const planned = useMemo(() => keyShares(pool), [pool]);
   const now = useMemo(() => keyShares(pool, new Set(down)), [pool, down.join('/')]);
-  const row = all.find(({ id }) => id === chosen) ?? all[0];
+  const shownId = useChoice(
+    chosen,
+    all.map(({ id }) => id),
+  );
+  const row = all.find(({ id }) => id === shownId) ?? all[0];
   // A ring of thousands of backends is slow to build, so the shares are computed once per action.
   const sharesAfter = useMemo(() => {
     const known = new Map<ActionName, ReadonlyMap<string, number>>();
@@ -155,7 +163,13 @@ function Backends({ target, pool: configured, health: reported, chosen, children
   return (
     <div class="split pool">
       <div class="stack">
-        <BackendTable rows={all} chosen={row.id} stats={seen} shares={planned} />
+        <BackendTable
+          rows={all}
+          chosen={row.id}
+          stats={seen}
+          shares={planned}
+          configuredAt={target.current.createdAt}
+        />
         {strategyOf(pool).type === 'consistent-hash' && (
           <Section
             title="Hash ring"
@@ -185,6 +199,7 @@ function Backends({ target, pool: configured, health: reported, chosen, children
         target={target}
         pool={configured}
         row={row}
+        isChosen={chosen !== undefined}
         backend={backend}
         health={seenOf}
         isProbed={Object.keys(seenOf.vantages).length > 0}

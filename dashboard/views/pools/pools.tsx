@@ -1,16 +1,14 @@
 // The Pools view: a tab for each pool, and below them the chosen pool with its events.
 
-import { config, events, health, status } from '../../api/feeds.ts';
+import { config, health, status } from '../../api/feeds.ts';
 import { useFeed } from '../../api/hooks.ts';
 import { linkTo } from '../../browser/route.ts';
-import { linesOf } from '../../parts/event-lines.ts';
-import { Events } from '../../parts/events.tsx';
+import { EventLog } from '../../parts/event-log.tsx';
 import { Section } from '../../parts/section.tsx';
 import { Sign } from '../../parts/sign.tsx';
+import { useChoice } from '../../parts/use-choice.ts';
 import { ownValue } from '../../plots/series.ts';
 import { Pool } from './pool.tsx';
-
-const EVENTS_SHOWN = 10;
 
 export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen: readonly string[] }) {
   const document = useFeed(config);
@@ -18,12 +16,12 @@ export function Pools({ chosen: [chosenPool, chosenBackend] }: { readonly chosen
   const report = useFeed(status).value;
   const pools = document.value?.config.pools ?? {};
   const names = Object.keys(pools);
+  const troubled = (report?.problems ?? []).map(({ subject }) => subject.split('/')[0] ?? '');
+  const name = useChoice(chosenPool, [...troubled.filter((one) => names.includes(one)), ...names]) ?? '';
   if (document.value === null || seen.value === null) {
     return <Section title="Pools" error={document.error ?? seen.error} isLoading />;
   }
   if (names.length === 0) return <NoPool />;
-  const firstProblem = report?.problems.find(({ subject }) => names.includes(subject.split('/')[0] ?? ''));
-  const name = chosenPool ?? firstProblem?.subject.split('/')[0] ?? names[0] ?? '';
   const pool = ownValue(pools, name);
   return (
     <>
@@ -71,19 +69,13 @@ function Tabs({ names, current }: { readonly names: readonly string[]; readonly 
   );
 }
 
-function PoolEvents({ name }: { readonly name: string }) {
-  const { value, error } = useFeed(events);
-  const poolEvents = (value ?? []).filter(
-    ({ subject }) => subject === name || subject.startsWith(`${name}/`),
-  );
-  const lines = linesOf(poolEvents, EVENTS_SHOWN);
-  if (lines.length === 0 && error === null) return null;
-  return (
-    <Section title="Pool events" class="past" error={error}>
-      <Events lines={lines} />
-    </Section>
-  );
-}
+const PoolEvents = ({ name }: { readonly name: string }) => (
+  <EventLog
+    title="Pool events"
+    class="past"
+    isWanted={({ subject }) => subject === name || subject.startsWith(`${name}/`)}
+  />
+);
 
 const NoPool = () => (
   <div class="state-page">

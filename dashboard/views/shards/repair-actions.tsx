@@ -14,11 +14,24 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
   const { id, members, holds } = shard;
   const action = useAction();
   const nowMs = useNow();
-  const [keptUntil, setKeptUntil] = useState<number | null>(null);
+  const [outcome, setOutcome] = useState('');
   const reset = checkReset(shard);
   const isResetBlocked = reset.refusal !== null || action.isBlocked;
-  const resetShard = async (options: { keep?: true }) =>
-    setKeptUntil((await action.run(() => api.resetShard(id, options)))?.keptUntil ?? null);
+  const resetShard = async (options: { keep?: true }) => {
+    setOutcome('');
+    const done = await action.run(() => api.resetShard(id, options));
+    if (done === null) return;
+    setOutcome(
+      done.keptUntil
+        ? `Writes up to ${clock.moment(done.keptUntil, nowMs)} are kept.`
+        : 'The shard was reset.',
+    );
+  };
+  const resync = async (index: number) => {
+    setOutcome('');
+    if ((await action.run(() => api.declareLost(id, index))) !== null)
+      setOutcome(`Replica ${index} was erased, and gets a new copy from the others.`);
+  };
   return (
     <>
       <ul class="acts">
@@ -30,7 +43,7 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
               name={`Resync ${index}`}
               confirmLabel={`Resync ${index} now`}
               isDisabled={refusal !== null || action.isBlocked}
-              onConfirm={() => void action.run(() => api.declareLost(id, index))}
+              onConfirm={() => void resync(index)}
             >
               <p>
                 Erases replica {index} and copies {bytes(shard.bytes)} from the others. For storage that you
@@ -70,7 +83,7 @@ export function RepairActions({ shard }: { readonly shard: Shard }) {
         </TwoStep>
       </ul>
       <p class="after" role="status">
-        {keptUntil !== null && `Writes up to ${clock.moment(keptUntil, nowMs)} are kept.`}
+        {outcome}
       </p>
       {action.error !== null && <Failure error={action.error} />}
     </>

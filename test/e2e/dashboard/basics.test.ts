@@ -7,6 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { isUrgent } from '../../../core/monitoring/status/by-impact.ts';
 import { startBrowser } from '../../support/clients/browser.ts';
+import { visitAllAlong } from '../../support/clients/live-page.ts';
 import { expectSoundPage } from '../../support/clients/sound-page.ts';
 import { closedUrl } from '../../support/origins/closed-url.ts';
 import { TEST_ENTRY } from '../../support/product/bundles.ts';
@@ -22,6 +23,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
   let product: Product;
   let browser: Browser;
   let page: Page;
+  let endVisits = async () => {};
   const complaints: string[] = [];
 
   beforeAll(async () => {
@@ -52,6 +54,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
         ],
       }),
     });
+    endVisits = visitAllAlong(`${product.url}/hello`);
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
     // The machine may be busy with other tests.
     page.setDefaultTimeout(120_000);
@@ -64,6 +67,7 @@ describe('the dashboard in a browser', needs('chromium'), () => {
   // A test that fails at a phone's width must not hide the menu from the next.
   beforeEach(() => page.setViewportSize({ width: 1_280, height: 900 }));
   afterAll(async () => {
+    await endVisits();
     await browser?.close();
     await product?.stop();
   });

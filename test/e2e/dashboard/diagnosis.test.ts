@@ -126,7 +126,7 @@ describe('diagnosis in the dashboard', needs('chromium'), () => {
     };
     await expect.poll(difference).toBeCloseTo(0, 0);
     expect(await page.locator('.status-banner').innerText()).toContain('no healthy backends');
-    expect(await problems.innerText()).not.toContain('no healthy backends');
+    expect(await problems.innerText()).toContain('no healthy backends');
     expect(await headline('Latency')).toBeGreaterThan(0.9 * SLOW_MS);
     await page.getByRole('heading', { name: /median \d/ }).waitFor();
     await page.locator('.status-banner.is-bad').waitFor();

@@ -1,7 +1,7 @@
 // The lines of the plots, and the rows of backends, from what the control plane counted.
 import { describe, expect, it } from 'vitest';
 import type { BackendHealth } from '../../../core/control-plane/api/status.ts';
-import type { Stats, StatsSecond } from '../../../core/control-plane/api/telemetry.ts';
+import type { ApiEvent, Stats, StatsSecond } from '../../../core/control-plane/api/telemetry.ts';
 import { joinStats, knownUntil } from '../../../dashboard/api/join-stats.ts';
 import { backendRows, inOrderOf, nameOf } from '../../../dashboard/parts/backend-rows.ts';
 import { countByState, filterBackends } from '../../../dashboard/parts/filter-backends.ts';
@@ -127,6 +127,7 @@ describe.each(['draining', 'disabled'] as const)('a backend that is %s', (admini
     b: BackendHealth['administrative'],
     fiveMinutes: Record<string, number>,
     tenSeconds: Record<string, number>,
+    changedAgoS = b === 'active' ? 600 : 25,
   ) => {
     const stats = statsOf([], {
       backends: counts(fiveMinutes),
@@ -134,7 +135,7 @@ describe.each(['draining', 'disabled'] as const)('a backend that is %s', (admini
     });
     const health = { pools: { web: { backends: { a: checked, b: { ...checked, administrative: b } } } } };
     const rows = backendRows({ health, stats, problems: [], nowMs: NOW_S * 1_000 });
-    const { shares, ...traffic } = poolTraffic(stats, rows);
+    const { shares, ...traffic } = poolTraffic(stats, rows, (NOW_S - changedAgoS) * 1_000);
     return { ...traffic, shares: Object.fromEntries(shares), row: rows.find(({ id }) => id === 'b') };
   };
 
@@ -149,15 +150,15 @@ describe.each(['draining', 'disabled'] as const)('a backend that is %s', (admini
   it('shows no traffic once it gets none', () => {
     const traffic = [{ a: 900, b: 300 }, { a: 50 }] as const;
     expect(shown('active', ...traffic)).toMatchObject({
-      period: 'five minutes',
+      since: null,
       perSecond: 4,
       shares: { a: 0.75, b: 0.25 },
       row: { perSecond: 1 },
     });
     expect(shown(administrative, ...traffic)).toEqual({
-      period: 'ten seconds',
+      since: (NOW_S - 20) * 1_000,
       perSecond: 5,
-      shares: { a: 1 },
+      shares: { a: 1, b: 0 },
       row: expect.objectContaining({ perSecond: 0 }),
     });
   });
@@ -170,10 +171,75 @@ describe.each(['draining', 'disabled'] as const)('a backend that is %s', (admini
   });
 
   it('leaves its pool the steadier figures once they include none of its requests', () => {
-    expect(shown(administrative, { a: 900 }, { a: 50 })).toMatchObject({
-      period: 'five minutes',
+    expect(shown(administrative, { a: 900 }, { a: 50 }, 600)).toMatchObject({
+      since: null,
       perSecond: 3,
     });
+  });
+});
+
+describe("the shares of a pool's backends", () => {
+  const ten = (ago: number, attempts: Record<string, number>) => ({
+    second: NOW_S - ago,
+    backends: {
+      other: { a: { attempts: 99, failed: 0, p50Ms: 1, p99Ms: 1 } },
+      web: Object.fromEntries(
+        Object.entries(attempts).map(([id, count]) => [
+          id,
+          { attempts: count, failed: 0, p50Ms: 1, p99Ms: 1 },
+        ]),
+      ),
+    },
+  });
+  const stats = statsOf([], {
+    tens: [ten(30, { a: 80, gone: 20 }), ten(20, { a: 60, b: 40, gone: 9 }), ten(10, { a: 40, b: 60 })],
+  });
+  const sharesOf = (configuredAgoS: number, healthyAgoS = 600) => {
+    const backends = { a: healthy, b: { ...healthy, since: (NOW_S - healthyAgoS) * 1_000 } };
+    const rows = backendRows({
+      health: { pools: { web: { backends } } },
+      stats,
+      problems: [],
+      nowMs: stats.at,
+    });
+    return Object.fromEntries(poolTraffic(stats, rows, (NOW_S - configuredAgoS) * 1_000).shares);
+  };
+
+  it('count from the last change, and add up without a removed backend', () => {
+    expect(sharesOf(25)).toEqual({ a: 0.5, b: 0.5 });
+    expect(sharesOf(600, 25)).toEqual({ a: 0.5, b: 0.5 });
+    expect(sharesOf(1)).toEqual({ a: 0.4, b: 0.6 });
+  });
+});
+
+describe("the time of a backend's state", () => {
+  const event = (at: number, type: string, detail = {}, subject = 'web/a') =>
+    ({ id: at, at, time: '', type, subject, detail, words: null, isTrouble: false }) satisfies ApiEvent;
+  const ejected = (at: number, until: number) => event(at, 'backend-ejected', { until });
+  const set = (at: number, a: string) => event(at, 'pool-changed', { states: { a } }, 'web');
+  const OUT = { availability: { state: 'ejected', cause: null, until: 150, wayBack: null } } as const;
+  const DRAINING = { administrative: 'draining' } as const;
+
+  it.each<[string, Partial<BackendHealth>, ApiEvent[], number | null]>([
+    ['ejected in two isolates', OUT, [ejected(90, 150), ejected(80, 140)], 80],
+    ['ejected again', OUT, [ejected(90, 150), ejected(20, 50)], 90],
+    ['ejected again, before its event is read', OUT, [ejected(20, 50)], null],
+    [
+      'ejected again after it was enabled',
+      OUT,
+      [ejected(90, 150), event(30, 'backend-enabled'), ejected(20, 120)],
+      90,
+    ],
+    ['healthy', {}, [], 7],
+    ['healthy after an ejection has expired', {}, [ejected(20, 50)], 50],
+    ['healthy after an early return', {}, [event(30, 'backend-returned'), ejected(20, 150)], 30],
+    ['healthy after a restart', {}, [event(40, 'server-started', {}, 'server'), ejected(20, 150)], 40],
+    ['healthy after a drain', {}, [set(60, 'active'), set(10, 'draining')], 60],
+    ['draining', DRAINING, [set(70, 'draining'), set(10, 'draining')], 70],
+    ['draining again, before its event is read', DRAINING, [set(60, 'active'), set(10, 'draining')], null],
+  ])('%s', (_, seen, events, since) => {
+    const health = { pools: { web: { backends: { a: { ...healthy, since: 7, ...seen } } } } };
+    expect(backendRows({ health, stats: null, problems: [], events, nowMs: 100 })[0]?.since).toBe(since);
   });
 });
 

@@ -11,6 +11,7 @@ import {
   addBackend,
   isFirstOfSplit,
   NO_BACKEND,
+  newBackendOf,
   removeBackend,
   setStrategy,
   setWeight,
@@ -104,4 +105,18 @@ it('lists the shares that change, the largest difference first', () => {
     { id: 'd', before: 0, after: 0.4 },
     { id: 'b', before: 0.3, after: 0.4 },
   ]);
+});
+
+it.each([
+  [['www.test', 'www.test'], 'www.test'],
+  [['www.test', undefined], ''],
+  [['a.test', 'b.test'], ''],
+  [[], ''],
+])('a new backend beside the Hosts %j starts with %j', (hosts, hostHeader) => {
+  const backends = hosts.map((host, i) => ({
+    id: `${i}`,
+    url: 'http://a.test',
+    ...(host && { hostHeader: host }),
+  }));
+  expect(newBackendOf({ backends })).toEqual({ ...NO_BACKEND, hostHeader });
 });

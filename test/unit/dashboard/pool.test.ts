@@ -9,7 +9,7 @@ import {
   ownersOf,
   RING_MARKS,
 } from '../../../dashboard/views/pools/key-shares.ts';
-import { barScale, trafficShares } from '../../../dashboard/views/pools/traffic-shares.ts';
+import { barScale } from '../../../dashboard/views/pools/traffic-shares.ts';
 import { NARROW_SPACE } from '../../../dashboard/words/numbers.ts';
 
 const pool: PoolDocument = {
@@ -98,13 +98,6 @@ describe('the consequences', () => {
 });
 
 describe('the share bars', () => {
-  it('count the requests of one pool', () => {
-    const figures = (attempts: number) => ({ attempts, failed: 0, p50Ms: 1, p99Ms: 1 });
-    const backends = { shop: { a: figures(30), b: figures(10) }, other: { a: figures(99) } };
-    expect(Object.fromEntries(trafficShares({ backends }, 'shop'))).toEqual({ a: 0.75, b: 0.25 });
-    expect(trafficShares({ backends }, 'idle').size).toBe(0);
-  });
-
   it('have one round scale that fits the largest share', () => {
     expect(
       [

@@ -48,12 +48,11 @@ describe('events', () => {
       event(2, 450_000, 'a fails'),
       event(1, 10_000, 'a fails'),
     ];
-    expect(linesOf(events, 10).map(({ text, times, since }) => [text, times, since])).toEqual([
+    expect(linesOf(events).map(({ text, times, since }) => [text, times, since])).toEqual([
       ['A fails', 3, 450_000],
       ['B fails', 1, 499_000],
       ['A fails', 1, 10_000],
     ]);
-    expect(linesOf(events, 1)).toHaveLength(1);
   });
 
   it('of many backends of a pool are one line, if the cause is the same', () => {
@@ -70,7 +69,7 @@ describe('events', () => {
       down(4, 'web/c', 'timeout'),
       changed,
     ];
-    expect(linesOf(events, 10).map(({ backends, version }) => [[...backends], version])).toEqual([
+    expect(linesOf(events).map(({ backends, version }) => [[...backends], version])).toEqual([
       [['web/a', 'web/b'], null],
       [['api/a'], null],
       [['web/c'], null],
