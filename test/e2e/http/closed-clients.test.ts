@@ -127,6 +127,19 @@ describe(
       (await send(port, get)).response.end();
     });
 
+    it('ends a poll on a route with a cache, if its client is signed in or its URL is uncacheable', async () => {
+      const poll = head('GET', '/cached/poll');
+      const first = await send(port, poll);
+      first.response.writeHead(200, { 'Cache-Control': 'no-store' }).end('news');
+      await waitUntil(() => first.received().includes('news'));
+      // Twice, since a cancelled fetch must not make the edge forget that.
+      for (const text of [poll, poll, head('GET', '/cached/inbox', 'Authorization: Bearer a\r\n')]) {
+        const { socket, response } = await send(port, text);
+        socket.end();
+        await waitUntil(() => socket.closed && response.closed);
+      }
+    });
+
     async function expectCancelled(at: number, name: string): Promise<void> {
       const texts = [
         head('GET', `/plain/poll/${name}`),

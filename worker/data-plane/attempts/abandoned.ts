@@ -11,12 +11,12 @@ export function checkAbandoned(ctx: RequestContext): boolean {
 }
 
 /**
- * Aborts an attempt once its client has closed the connection, on the terms of `checkAbandoned`. An auth service is
+ * Aborts an attempt once its client has closed the connection, unless it fetches for the cache. An auth service is
  * left to respond, since its failure may admit the request. Returns the function that ends the watch, if there is one.
  */
 export function abortIfAbandoned(ctx: RequestContext, attempt: AbortController): (() => void) | null {
   const { edge, request, state } = ctx;
-  if (state.isBackground || ctx.isFetchShared || ctx.isAuthRequest) return null;
+  if (state.isBackground || ctx.isFetchForCache || ctx.isAuthRequest) return null;
   return edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
     state.client.hasGivenUp = true;
     attempt.abort();
