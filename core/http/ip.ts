@@ -64,14 +64,22 @@ export function parseNetwork(text: string): Network | null {
 }
 
 /** O(1). */
-export function isInNetwork(address: IpAddress, network: Network): boolean {
-  let bitsLeft = network.prefixBits;
-  for (let i = 0; i < 8 && bitsLeft > 0; i++, bitsLeft -= 16) {
-    const mask = bitsLeft >= 16 ? 0xffff : (0xffff << (16 - bitsLeft)) & 0xffff;
-    if (((address[i] ?? 0) & mask) !== ((network.address[i] ?? 0) & mask)) return false;
+export const isInNetwork = (address: IpAddress, network: Network): boolean =>
+  compareWithNetwork(address, network) === 0;
+
+/** Negative if the address is below the network, 0 if it is in it, and positive if it is above. */
+function compareWithNetwork(address: IpAddress, network: Network): number {
+  for (let i = 0; i < 8; i++) {
+    const mask = maskOf(network.prefixBits, i);
+    const order = ((address[i] ?? 0) & mask) - ((network.address[i] ?? 0) & mask);
+    if (order !== 0) return order;
   }
-  return true;
+  return 0;
 }
+
+/** The bits of the nth group that belong to the prefix. */
+const maskOf = (prefixBits: number, group: number): number =>
+  ~(0xffff >> Math.min(16, Math.max(0, prefixBits - 16 * group))) & 0xffff;
 
 /** True if every address of `inner` is in `outer`. O(1). */
 export function coversNetwork(outer: Network, inner: Network): boolean {
@@ -82,7 +90,7 @@ const compiled = new WeakMap<readonly string[], readonly Network[]>();
 
 /**
  * `networks` are addresses and CIDR ranges as configured, compiled once for each list. False if `ip` is not an
- * address.
+ * address. O(log networks).
  */
 export function isInNetworks(ip: string, networks: readonly string[]): boolean {
   if (networks.length === 0) return false;
@@ -90,10 +98,33 @@ export function isInNetworks(ip: string, networks: readonly string[]): boolean {
   if (address === null) return false;
   let list = compiled.get(networks);
   if (list === undefined) {
-    list = networks.map(parseNetwork).filter((network) => network !== null);
+    list = sortedAndDisjoint(networks.map(parseNetwork).filter((network) => network !== null));
     compiled.set(networks, list);
   }
-  return list.some((network) => isInNetwork(address, network));
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const order = compareWithNetwork(address, list[middle] as Network);
+    if (order === 0) return true;
+    if (order < 0) high = middle;
+    else low = middle + 1;
+  }
+  return false;
+}
+
+/** Two networks overlap only if one covers the other, so only the outermost ones stay. O(n log n). */
+function sortedAndDisjoint(networks: readonly Network[]): Network[] {
+  const firstAddressOf = ({ address, prefixBits }: Network) =>
+    address.map((group, i) => group & maskOf(prefixBits, i));
+  const sorted = networks
+    .map((network) => ({ ...network, address: firstAddressOf(network) }))
+    .sort((a, b) => compareWithNetwork(a.address, { ...b, prefixBits: 128 }) || a.prefixBits - b.prefixBits);
+  const outermost: Network[] = [];
+  for (const network of sorted) {
+    const last = outermost.at(-1);
+    if (last === undefined || !coversNetwork(last, network)) outermost.push(network);
+  }
+  return outermost;
 }
 
 /** The canonical text of an address: IPv4 dotted (also if mapped), IPv6 by RFC 5952 §4. */

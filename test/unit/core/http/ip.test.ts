@@ -1,5 +1,5 @@
 // IP addresses and networks: the parser is strict, and all spellings of an address are equal.
-import { isIP } from 'node:net';
+import { BlockList, isIP } from 'node:net';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -121,6 +121,26 @@ describe('networks of addresses', () => {
   ])('parseNetwork refuses %s', (text) => {
     expect(parseNetwork(text)).toBeNull();
   });
+
+  it.each([
+    ['ipv4', (n: number) => `10.0.${n >> 4}.${(n & 15) << 4}`, 18, 32],
+    ['ipv6', (n: number) => `2001:db8:${(n >> 4).toString(16)}:${((n & 15) << 12).toString(16)}::`, 42, 54],
+  ] as const)(
+    'a list of nested and unordered %s networks contains what the platform says',
+    (family, textOf, min, max) => {
+      const address = fc.nat(255).map(textOf);
+      const networks = fc.array(fc.tuple(address, fc.integer({ min, max })), { maxLength: 12 });
+      fc.assert(
+        fc.property(networks, fc.array(address), (list, addresses) => {
+          const expected = new BlockList();
+          for (const [first, bits] of list) expected.addSubnet(first, bits, family);
+          const texts = list.map((network) => network.join('/'));
+          for (const one of addresses) expect(isInNetworks(one, texts)).toBe(expected.check(one, family));
+        }),
+        SEEDED,
+      );
+    },
+  );
 
   it('an empty list of networks contains nothing, and no network contains an invalid address', () => {
     expect(isInNetworks('10.0.0.1', [])).toBe(false);
