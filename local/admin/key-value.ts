@@ -12,7 +12,7 @@ import { StartError, sentenceOf } from '../support/start-error.ts';
 import { eventsIn } from './event-stream.ts';
 import { Failure, refuseDotSegments } from './failure.ts';
 import { type Cli, show } from './inspect.ts';
-import { table } from './tables.ts';
+import { tableInParts } from './tables.ts';
 
 /** The delay before a watch that has ended is reopened. */
 const RECONNECT_MS = 1_000;
@@ -93,37 +93,49 @@ const noSuchKey = (namespace: string, key: string) =>
   );
 
 export async function listKeys({ api, output }: Cli, namespace: string, prefix: string): Promise<void> {
-  const pages = await allPages((query) => api.keys(namespace, { ...query, prefix }));
-  const keys = pages.flatMap((page) => page.keys);
-  show(output, { keys }, () =>
-    table(
-      ['key', 'bytes'],
-      keys.map(({ key, bytes }) => [key, bytes]),
-    ),
-  );
+  const pages = pagesOf((query) => api.keys(namespace, { ...query, prefix }));
+  if (output.json) {
+    const keys = (await Array.fromAsync(pages)).flatMap((page) => page.keys);
+    return show(output, { keys }, () => '');
+  }
+  const format = tableInParts();
+  let head = [['key', 'bytes']];
+  for await (const { keys } of pages) {
+    output.write(format([...head, ...keys.map(({ key, bytes }) => [key, bytes])]));
+    head = [];
+  }
 }
 
 /** All namespaces or, with `groupsOf`, the key groups of one namespace. */
 export async function allNames(api: ApiClient, groupsOf: string | null): Promise<string[]> {
-  const pages = await allPages<NamespaceList | GroupList>((query) =>
-    groupsOf === null ? api.namespaces(query) : api.groups(groupsOf, query),
-  );
-  return pages.flatMap((page) => ('groups' in page ? page.groups : page.namespaces));
+  return (await Array.fromAsync(namesInPages(api, groupsOf))).flat();
 }
 
-async function allPages<Page extends Pick<KeyList, 'cursor'>>(
+async function* namesInPages(api: ApiClient, groupsOf: string | null): AsyncGenerator<readonly string[]> {
+  const pages = pagesOf<NamespaceList | GroupList>((query) =>
+    groupsOf === null ? api.namespaces(query) : api.groups(groupsOf, query),
+  );
+  for await (const page of pages) yield 'groups' in page ? page.groups : page.namespaces;
+}
+
+async function* pagesOf<Page extends Pick<KeyList, 'cursor'>>(
   read: (query: { limit: number; cursor: string | null }) => Promise<Page>,
-): Promise<Page[]> {
-  const pages: Page[] = [];
-  do pages.push(await read({ limit: 1_000, cursor: pages.at(-1)?.cursor ?? null }));
-  while (pages.at(-1)?.cursor !== null);
-  return pages;
+): AsyncGenerator<Page> {
+  let cursor: string | null = null;
+  do {
+    const page: Page = await read({ limit: 1_000, cursor });
+    yield page;
+    ({ cursor } = page);
+  } while (cursor !== null);
 }
 
 export async function listNames({ api, output }: Cli, groupsOf: string | null): Promise<void> {
-  const names = await allNames(api, groupsOf);
-  const listed = { [groupsOf === null ? 'namespaces' : 'groups']: names };
-  output.write(output.json ? `${JSON.stringify(listed)}\n` : names.map((name) => `${name}\n`).join(''));
+  if (output.json) {
+    const listed = { [groupsOf === null ? 'namespaces' : 'groups']: await allNames(api, groupsOf) };
+    return output.write(`${JSON.stringify(listed)}\n`);
+  }
+  for await (const names of namesInPages(api, groupsOf))
+    output.write(names.map((name) => `${name}\n`).join(''));
 }
 
 /** Prints a line for each change. A connection that ends is reopened from the last event, for as long as it takes. */

@@ -1,29 +1,34 @@
 // Formats responses of the control plane as tables and lines for a terminal. Names and reasons are untrusted, so they
 // are printed as plain text.
-import Table from 'cli-table3';
+import stringWidth from 'string-width';
 import { plain } from '../../core/support/text/plain-text.ts';
 
 type Cell = string | number | null | undefined;
 
-const BORDERS = ['top', 'bottom', 'left', 'right', 'mid', 'middle'];
-const CORNERS = ['top', 'bottom'].flatMap((side) => ['mid', 'left', 'right'].map((end) => `${side}-${end}`));
-const NO_LINES = Object.fromEntries(
-  [...BORDERS, ...CORNERS, 'left-mid', 'mid-mid', 'right-mid'].map((name) => [name, '']),
-);
+type Rows = readonly (readonly Cell[])[];
 
-/** Unknown values are shown as a dash. */
-export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
-  const made = new Table({
-    head: [...head],
-    chars: NO_LINES,
-    style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
-  });
-  made.push(
-    ...rows.map((row) =>
-      row.map((cell) => (cell === null || cell === undefined ? '–' : plain(String(cell)))),
-    ),
-  );
-  return `${made.toString().replaceAll(/ +$/gm, '')}\n`;
+const GAP = 2;
+
+/** Unknown values are shown as a dash. O(cells). */
+export const table = (head: readonly string[], rows: Rows): string => tableInParts()([head, ...rows]);
+
+/** For rows that are printed as they arrive. A column widens in the first part that needs it. O(cells). */
+export function tableInParts(): (rows: Rows) => string {
+  const widths: number[] = [];
+  const measure = (cell: Cell, column: number) => {
+    const text = plain(String(cell ?? '–'));
+    const width = stringWidth(text);
+    widths[column] = Math.max(widths[column] ?? 0, width);
+    return { text, width };
+  };
+  return (rows) =>
+    rows
+      .map((row) => row.map(measure))
+      .map((row) =>
+        row.map(({ text, width }, column) => text + ' '.repeat((widths[column] ?? 0) - width + GAP)),
+      )
+      .map((row) => `${row.join('').trimEnd()}\n`)
+      .join('');
 }
 
 export const percent = (share: number): string => `${Math.round(1_000 * share) / 10} %`;
