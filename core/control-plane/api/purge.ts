@@ -23,7 +23,7 @@ export const purgedSchema = z
       .nullable()
       .describe(
         'Number of cached responses and keys purged. null if unknown: a shard ' +
-          'has too many to count at once, or its request was retried.',
+          'has over 2,000 entries and the purge is not by URL, or its request was retried.',
       ),
     tookMs: z.number(),
     warnings,

@@ -9,15 +9,18 @@ import type { SubmitRequest } from '../../interfaces/shard-replica.ts';
 
 /** Well below the time after which a caller suspects the primary. */
 const COUNT_MS_MAX = 300;
+/** A purge waits for its count, and any count but that of a URL reads the whole shard. */
+const SCANNED_ENTRIES_MAX = 2_000;
 
 /** Returns null if the count is unknown. */
-export function countPurged(
+export async function countPurged(
   state: ReplicaState,
   store: ReplicaStore,
   requests: SubmitRequest['requests'],
 ): Promise<number | null> {
   const purges = requests.flatMap(({ command }) => (command.type === 'purge' ? [command.selector] : []));
-  return countSelected(state, store, purges);
+  const isCheap = state.head.entries <= SCANNED_ENTRIES_MAX || purges.every(({ type }) => type === 'url');
+  return isCheap ? countSelected(state, store, purges) : null;
 }
 
 /** Returns null if the count is unknown. Backup replicas do not count, since they relay the purge. */
