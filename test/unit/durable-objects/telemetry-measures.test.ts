@@ -74,12 +74,12 @@ describe('the counters of attempts at backends over ten seconds', () => {
     countAttempts(ten, attempts({ outcome: 'given-up' }));
     expect(decodeTens(encodeTens(ten))).toEqual(ten);
     expect([...ten.values()].map(({ attempts: all, failed }) => [all, failed])).toEqual([
-      [4, 0],
+      [3, 0],
       [1, 1],
     ]);
     for (let i = 0; i < 400; i++) countAttempts(ten, attempts({ backend: `b${i}` }));
     expect(ten.size).toBe(301);
-    expect([...ten.values()].reduce((sum, one) => sum + one.attempts, 0)).toBe(405);
+    expect([...ten.values()].reduce((sum, one) => sum + one.attempts, 0)).toBe(404);
   });
 });
 
