@@ -51,7 +51,22 @@ export function descriptorLimit(): number {
 }
 
 /** The memory of the machine, or the lower limit of this process's container or service; in bytes. */
-export const memoryLimit = (): number => Math.min(process.constrainedMemory() || Infinity, totalmem());
+export function memoryLimit(cgroupV1 = '/sys/fs/cgroup/memory'): number {
+  const constrained = process.constrainedMemory();
+  // With cgroup v1, Node also reports a reservation, such as Docker's `--memory-reservation`, which limits nothing.
+  const isReservation = constrained === numberIn(`${cgroupV1}/memory.soft_limit_in_bytes`);
+  const limit = isReservation ? numberIn(`${cgroupV1}/memory.limit_in_bytes`) : constrained;
+  return Math.min(limit || Infinity, totalmem());
+}
+
+/** A setting of the kernel. Null if this system lacks it. */
+export function numberIn(file: string): number | null {
+  try {
+    return Number(readFileSync(file, 'utf8'));
+  } catch {
+    return null;
+  }
+}
 
 /** The bytes of a process that the kernel cannot drop, unlike those of files. 0 without /proc, or if it has exited. */
 export function memoryOf(pid: number): number {

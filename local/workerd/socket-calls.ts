@@ -3,6 +3,7 @@
 import { read, write } from 'node:fs';
 import { promisify } from 'node:util';
 import { canonicalIp } from '../../core/http/ip.ts';
+import { numberIn } from './process-table.ts';
 
 const CALLS = {
   socket: { arguments: ['i32', 'i32', 'i32'], return: 'i32' },
@@ -73,7 +74,8 @@ export const queueLengthOf = (fd: number): number => get(fd, 'TCP_INFO', 24);
  * been unreachable for 45 s. Connections inherit the second from the listening socket.
  */
 export function setListenerOptions(fd: number): void {
-  set(fd, 'TCP_DEFER_ACCEPT', ints(3_600));
+  // Silent connections wait in the SYN queue. Without SYN cookies, a full one would drop all new connections.
+  if (numberIn('/proc/sys/net/ipv4/tcp_syncookies') !== 0) set(fd, 'TCP_DEFER_ACCEPT', ints(3_600));
   set(fd, 'TCP_KEEPIDLE', ints(15));
   set(fd, 'TCP_KEEPINTVL', ints(5));
   set(fd, 'TCP_KEEPCNT', ints(6));

@@ -20,7 +20,7 @@ export const serveFromOrigin: MissHandler = async (ctx, cached, slicing) => {
   mirror(ctx);
   // Picks a backend, and retries.
   const origin = await fetchOrigin(ctx, pool, ctx.fields);
-  if (origin.type === 'failed') return await invalidateIfCancelled(ctx).then(() => origin.error);
+  if (origin.type === 'failed') return await invalidateIfCancelled(ctx, pool).then(() => origin.error);
   // A successful write purges its URL, which another route may cache.
   await invalidate(ctx, origin);
   const gathered = await gatherBody(ctx.request.method, origin);

@@ -26,7 +26,7 @@ export async function serveMiss(
     const pool = await selectPool(ctx);
     // Picks a backend and retries (attempts/fetch-origin.ts). For a stale response, the request is conditional.
     const origin = await forward(ctx, cached, pool);
-    if (origin.type === 'failed') return await invalidateIfCancelled(ctx).then(() => origin.error);
+    if (origin.type === 'failed') return await invalidateIfCancelled(ctx, pool).then(() => origin.error);
     // The origin has confirmed the stale response, or has failed.
     if (origin.type === 'from-stale') {
       const isStored = await storeRevalidated(ctx, origin);

@@ -23,6 +23,8 @@ export interface BackendState {
   sameStatuses: number;
   /** When a probe was last requested because it was silent; epoch ms. */
   silenceProbedAt: number;
+  /** The attempts that clients have left before it responded to anybody, and when the latest was left; epoch ms. */
+  abandoned: { readonly count: number; readonly at: number };
   /** Until when a retest may be running; epoch ms. */
   retestEndsAt: number;
   /** When the last connect probe started (epoch ms), and the last probe's result. */
@@ -38,6 +40,7 @@ export function newBackendState(): BackendState {
     lastStatus: 0,
     sameStatuses: 0,
     silenceProbedAt: Number.NEGATIVE_INFINITY,
+    abandoned: { count: 0, at: 0 },
     retestEndsAt: 0,
     probeStartedAt: 0,
     lastProbe: null,

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { canCallOnSockets } from '../../../local/workerd/socket-calls.ts';
 import { startNeighbour } from '../../../tools/bench/harness/neighbours/neighbour.ts';
 import { FRONT_PROXIES } from '../../../tools/bench/overload/front-proxies.ts';
@@ -25,6 +25,7 @@ const HEADS = {
 };
 const origin = createServer((request, response) => {
   const url = request.resume().url ?? '';
+  if (url === '/plain/ok') return void response.end();
   held.set(url, [...(held.get(url) ?? []), response]);
   if (url.includes('events')) response.writeHead(200, HEADS.events).write('data: hello\n\n');
   if (url.includes('short')) response.writeHead(200, HEADS.short).flushHeaders();
@@ -69,11 +70,15 @@ describe(
           pools: {
             web: { backends, timeouts: LONG_TIMEOUTS },
             piped: { backends, timeouts: { ...LONG_TIMEOUTS, idleMs: 0 } },
+            frozen: { backends: backends.slice(1), timeouts: { attemptMs: 15_000 }, fallbackPool: 'web' },
+            late: { backends, timeouts: { attemptMs: 15_000 } },
           },
           routes: [
             { id: 'cached', match: { paths: ['/cached/*'] }, pool: 'web', cache: { enabled: true } },
             { id: 'piped', match: { paths: ['/piped/*'] }, pool: 'piped' },
-            { id: 'plain', match: { paths: ['/plain/*'] }, pool: 'web' },
+            { id: 'plain', match: { paths: ['/plain/*'] }, pool: 'web', response: { exposeBackend: true } },
+            { id: 'frozen', match: { paths: ['/frozen/*'] }, pool: 'frozen' },
+            { id: 'late', match: { paths: ['/late/*'] }, pool: 'late', cache: { enabled: true } },
             { id: 'ready', respond: { body: 'for the start of a proxy' } },
           ],
         }),
@@ -84,6 +89,15 @@ describe(
       await product?.stop();
       for (const socket of upgraded.values()) socket.destroy();
       origin.close().closeAllConnections();
+    });
+
+    // Backends that respond to nobody would be taken for frozen.
+    beforeEach(async () => {
+      const responded = new Set();
+      await waitUntil(
+        async () =>
+          responded.add((await fetch(`${product.url}/plain/ok`)).headers.get('roundel-backend')).size === 2,
+      );
     });
 
     it('ends its request and its connection, and harms no other client and no backend', async () => {
@@ -138,6 +152,46 @@ describe(
         socket.end();
         await waitUntil(() => socket.closed && response.closed);
       }
+    });
+
+    it('does not keep a frozen backend from being ejected', { tags: 'slow' }, async () => {
+      const leave = async (count: number) => {
+        const clients = await Promise.all(
+          Array.from({ length: count }, () => send(port, head('GET', `/frozen/${held.size}-${++polls}`))),
+        );
+        for (const { socket } of clients) socket.end();
+        await waitUntil(() => clients.every(({ response }) => response.closed));
+      };
+      let polls = 0;
+      const types = async () =>
+        (await product.api.events()).events
+          .filter(({ subject }) => subject === 'frozen/b')
+          .map(({ type }) => type);
+      await leave(3);
+      expect(await types()).not.toContain('origin-timeout');
+      await leave(5);
+      await waitUntil(async () => (await types()).includes('backend-ejected'));
+    });
+
+    it('purges a page again that was stored before its cancelled write was carried out', {
+      tags: 'slow',
+    }, async () => {
+      const write = await send(port, post('/late/page'));
+      write.socket.end();
+      await waitUntil(() => write.socket.closed);
+      const get = head('GET', '/late/page');
+      const early = await send(port, get);
+      early.response.writeHead(200, { 'Cache-Control': 'max-age=3600' }).end('old');
+      await waitUntil(() => early.received().includes('old'));
+      await waitUntil(
+        async () => {
+          const again = await openConnection(port, get);
+          await waitUntil(() => again.received().includes('old') || held.get('/late/page')?.[2]);
+          again.socket.resetAndDestroy();
+          return held.get('/late/page')?.[2];
+        },
+        { pollMs: 500 },
+      );
     });
 
     async function expectCancelled(at: number, name: string): Promise<void> {

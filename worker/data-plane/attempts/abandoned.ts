@@ -1,5 +1,15 @@
 // Decides whether a request that waits for a backend, or for its response, is still wanted.
+import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import type { Permit } from './permit.ts';
+
+/** After this many clients have left a backend that has responded to nobody since, it may be frozen. */
+const ABANDONED_MAX = 3;
+
+function abandonedInSilence(backend: RuntimeBackend): number {
+  const { count, at } = backend.state.abandoned;
+  return backend.record().respondedAt < at ? count : 0;
+}
 
 /** True if the client has left and the fetch is for nobody else. The request then counts as aborted by its client. */
 export function checkAbandoned(ctx: RequestContext): boolean {
@@ -14,10 +24,20 @@ export function checkAbandoned(ctx: RequestContext): boolean {
  * Aborts an attempt once its client has closed the connection, unless it fetches for the cache. An auth service is
  * left to respond, since its failure may admit the request. Returns the function that ends the watch, if there is one.
  */
-export function abortIfAbandoned(ctx: RequestContext, attempt: AbortController): (() => void) | null {
+export function abortIfAbandoned(
+  ctx: RequestContext,
+  { backend, acquiredAt }: Permit,
+  attempt: AbortController,
+): (() => void) | null {
   const { edge, request, state } = ctx;
   if (state.isBackground || ctx.isFetchForCache || ctx.isAuthRequest) return null;
+  const mayBeFrozen = abandonedInSilence(backend) >= ABANDONED_MAX;
   return edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
+    if (backend.record().respondedAt < acquiredAt) {
+      // Only a timeout shows that a backend is frozen, and visitors rarely wait for one.
+      if (mayBeFrozen) return;
+      backend.state.abandoned = { count: abandonedInSilence(backend) + 1, at: edge.now() };
+    }
     state.client.hasGivenUp = true;
     attempt.abort();
   });

@@ -7,6 +7,9 @@ import { rewrittenUrls } from '../../../../core/config/routing/rewritten-urls.ts
 import { routeTableOf } from '../../../../core/config/routing/route-table.ts';
 import { separatesSession } from '../../../../core/config/unknown-session.ts';
 import { parseTarget, type Target } from '../../../../core/http/url/target.ts';
+import { onDrain } from '../../../../runtime/drain.ts';
+import { within } from '../../../../runtime/waiting.ts';
+import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { type Invalidation, purgeKeys } from '../shard/purge-keys.ts';
@@ -31,10 +34,20 @@ export function invalidate(
   return purgeKeys(ctx, keys, tags);
 }
 
-/** A backend may carry out a write that was cancelled because its client has left, so that counts as successful. */
-export async function invalidateIfCancelled(ctx: RequestContext): Promise<void> {
+/**
+ * A backend may carry out a write that was cancelled because its client has left, and may do so later. So its URL is
+ * purged now, and again after as long as an attempt may take, or before the process ends.
+ */
+export async function invalidateIfCancelled(ctx: RequestContext, { config }: RuntimePool): Promise<void> {
   const { client, attempts } = ctx.state;
-  if (client.hasGivenUp && attempts > 0) await invalidate(ctx, { response: { status: 200, fields: [] } });
+  if (!client.hasGivenUp || attempts === 0) return;
+  const purge = () => invalidate(ctx, { response: { status: 200, fields: [] } });
+  if ((await purge()) === 'nothing-to-do') return;
+  const drain = Promise.withResolvers<void>();
+  const unsubscribe = onDrain(drain.resolve);
+  ctx.executionCtx.waitUntil(
+    within(drain.promise, config.timeouts.attemptMs).finally(unsubscribe).then(purge),
+  );
 }
 
 /** Adds the URL that the client has written to, and those from which rewrites serve any of them. */
