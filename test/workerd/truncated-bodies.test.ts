@@ -16,6 +16,7 @@ it.each([
     executionCtx: { waitUntil: (promise: Promise<unknown>) => void work.push(promise) },
     signal: new AbortController().signal,
     idleMs: 600_000,
+    watchClose: () => () => {},
     onPaused() {},
     onTruncated: (cause: string) => void causes.push(cause),
   } as unknown as Recipient;
