@@ -4,8 +4,7 @@ import { coversHost } from '../../http/cookie-domain.ts';
 import { hostnameOf, type Target } from '../../http/url/target.ts';
 
 export interface CookieSettings {
-  /** Null: the cookie ends with the browser's session. */
-  readonly ttlSeconds: number | null;
+  readonly ttlSeconds: number;
   readonly sameSite?: string | undefined;
   readonly domain?: string | undefined;
 }
@@ -18,6 +17,5 @@ export function affinityAttributes(
   const site = sameSite.charAt(0).toUpperCase() + sameSite.slice(1).toLowerCase();
   const scope = domain !== undefined && coversHost(domain, hostnameOf(host)) ? `; Domain=${domain}` : '';
   const secure = scheme === 'https' || site === 'None' ? '; Secure' : '';
-  const age = ttlSeconds === null ? '' : `; Max-Age=${ttlSeconds}`;
-  return `Path=/${scope}${age}; HttpOnly; SameSite=${site}${secure}`;
+  return `Path=/${scope}; Max-Age=${ttlSeconds}; HttpOnly; SameSite=${site}${secure}`;
 }

@@ -109,13 +109,13 @@ it.each([
   expect(await send('', `${old.cookie}; ${moved.cookie}`)).toMatchObject({ pool: moved.pool, line: '' });
 });
 
-it('a WebSocket turns the cookie into a session cookie for the same pool', async () => {
+it('a WebSocket extends the cookie for the same pool', async () => {
   await configure(50);
   const cookie = await cookieOf('canary');
   const socket = new WebSocket(`${product.url.replace('http', 'ws')}/websocket`, { headers: { cookie } });
   const [[{ headers }]] = await Promise.all([once(socket, 'upgrade'), once(socket, 'open')]);
   socket.close();
   const [line = ''] = headers['set-cookie'] ?? [];
-  expect(line).not.toContain('Max-Age');
+  expect(line).toContain('Max-Age=2592000;');
   expect(await poolsFor(line.split(';')[0])).toEqual(['canary']);
 });

@@ -81,9 +81,7 @@ export async function affinityCookie(
   if (alias === undefined) throw new Error(`Cannot pin a client: backend "${backend.id}" has no alias`);
   const { name, ttlSeconds, epoch } = rules;
   const value = await signer.seal(pool.name, { alias, expiresAt: nowMs + ttlSeconds * 1_000, epoch });
-  // A stream cannot outlive its browser.
-  const settings = rules === affinity ? rules : { ...rules, ttlSeconds: null };
-  return `${name}=${value}; ${affinityAttributes(settings, visitor)}`;
+  return `${name}=${value}; ${affinityAttributes(rules, visitor)}`;
 }
 
 const aliases = new WeakMap<AffinitySigner, WeakMap<Pool, readonly string[]>>();

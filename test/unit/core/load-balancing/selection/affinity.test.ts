@@ -160,7 +160,7 @@ describe('a client of a pool', () => {
     if (!held || !backend) throw new Error('There is no affinity');
     const ofStream = (await affinityCookie(held, backend, { scheme: 'http', host: 'a' }, NOW, true)) ?? '';
     const tomorrow = NOW + 86_400_000;
-    expect(ofStream).not.toContain('Max-Age');
+    expect(ofStream).toContain('Max-Age=2592000;');
     expect([await heldBy(pool, usual, tomorrow), await heldBy(pool, ofStream, tomorrow)]).toEqual([
       null,
       { index: 1, exclusive: false },
