@@ -54,12 +54,13 @@ const ejection = (
   rows,
   scripts: { b: { on: '/page', ...how } },
   async run(site) {
-    await site.served(4 * failures + 12);
+    await site.served(64);
     // Like nginx, the runtime resends a GET that an idle connection has dropped, so requests are counted and not arrivals.
     const arrivals = site.origins.b.ledger.entries({ on: '/page' });
     const requests = new Set(arrivals.map(({ fields }) => fieldValue(fields, 'x-mark')));
-    // Until the pool has served the page, one failure may mean that it is broken on every backend.
-    expect(requests.size).toBeOneOf([failures, Math.max(2, failures)]);
+    // The backend accepts connections, so it must also lose a trial, which takes up to 11 errors.
+    expect(requests.size).toBeGreaterThanOrEqual(failures);
+    expect(requests.size).toBeLessThanOrEqual(11);
   },
 });
 
