@@ -14,10 +14,14 @@ export function isWorseThanPeers(
   const tried = entries.filter(({ trialOf, isMoot }) => trialOf === backend && !isMoot);
   const failing = failingIn(entries);
   const ordinary = entries.filter((one) => !isSteered(one));
+  // A trial takes requests from the ordinary traffic, so the two together decide sooner than either.
+  const together = entries.filter((one) => !isSteered(one) || (one.trialOf === backend && !one.isMoot));
   // Hashing and sticky sessions send a broken URL or a refused client to one backend only. In a trial, chance decides.
   return (
     endsFarWorse(backend, tried, failuresMin, () => [], failing) ||
-    endsFarWorse(backend, ordinary, failuresMin, ({ path, client, pin }) => [path, client, pin ?? client])
+    [ordinary, together].some((some) =>
+      endsFarWorse(backend, some, failuresMin, ({ path, client, pin }) => [path, client, pin ?? client]),
+    )
   );
 }
 
