@@ -41,7 +41,7 @@ beforeAll(async () => {
   const poolOf = (passHost: boolean) => ({
     backends: ['a', 'b'].map((id) => ({ id, url: `${url}/${id}` })),
     strategy: { type: 'first-available' as const },
-    outlier: { consecutiveLocalErrors: 1, maxEjectedRatio: 0.5 },
+    outlier: { consecutiveLocalErrors: 1, maxEjectedRatio: 0.5, deviation: 0 },
     timeouts: { idleMs: 0 },
     passHost,
   });
