@@ -184,7 +184,8 @@ describe('an ejection', () => {
     expect(report(`a- ${ofPeer} `.repeat(6).trim(), 0, { ...status, trialOf: 'a' })).toBe(ejected);
     // Its errors in the trial do not make the peer a suspect.
     expect([trials(), suspects()]).toEqual([[], 'a']);
-    const trial = { requests: 6, failed: 6, peerRequests: 6, peerFailed: 0 };
+    // The errors that started the trial count too.
+    const trial = { requests: 4, failed: 4, peerRequests: 4, peerFailed: 0 };
     expect(outliers.ejections()).toMatchObject(
       ejected ? [['a', { rule: 'consecutive-gateway-errors', trial }]] : [],
     );
