@@ -3,26 +3,23 @@
 import { type AttemptKeys, isSuccess, type LoggedAttempt } from './attempt-log.ts';
 import type { OutlierEvidence } from './evidence.ts';
 import { ERROR_RATIO_MIN, isFarWorse } from './far-worse.ts';
-import { failingIn, isSteered } from './trial.ts';
+import { countsInTrial, failingIn, isSteered } from './trial.ts';
 
-/** True if the backend has lately been far worse than its peers: in its trial, or in their ordinary traffic. */
+/** True if the backend has lately been far worse than its peers: in its trial, in their ordinary traffic, or in both together. */
 export function isWorseThanPeers(
   { backend, attempts, peers }: OutlierEvidence,
   failuresMin: number,
 ): boolean {
   const entries = attempts.filter((one) => one.backend === backend || peers.has(one.backend));
-  const tried = entries.filter(({ trialOf, isMoot }) => trialOf === backend && !isMoot);
-  const failing = failingIn(entries);
-  const ordinary = entries.filter((one) => !isSteered(one));
-  // A trial takes requests from the ordinary traffic, so the two together decide sooner than either.
-  const together = entries.filter((one) => !isSteered(one) || (one.trialOf === backend && !one.isMoot));
+  const tried = entries.filter((one) => countsInTrial(backend, one));
+  if (endsFarWorse(backend, tried, failuresMin, () => [], failingIn(entries))) return true;
   // Hashing and sticky sessions send a broken URL or a refused client to one backend only. In a trial, chance decides.
-  return (
-    endsFarWorse(backend, tried, failuresMin, () => [], failing) ||
-    [ordinary, together].some((some) =>
-      endsFarWorse(backend, some, failuresMin, ({ path, client, pin }) => [path, client, pin ?? client]),
-    )
-  );
+  const causesOf = ({ path, client, pin }: AttemptKeys) => [path, client, pin ?? client];
+  const ordinary = entries.filter((one) => !isSteered(one));
+  if (endsFarWorse(backend, ordinary, failuresMin, causesOf)) return true;
+  // A trial takes requests from the ordinary traffic, so the two together decide sooner than either.
+  const together = entries.filter((one) => !isSteered(one) || countsInTrial(backend, one));
+  return together.length > ordinary.length && endsFarWorse(backend, together, failuresMin, causesOf);
 }
 
 /** Looks at each end of `entries`. Failures that share a cause count once. */

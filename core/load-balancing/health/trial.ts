@@ -51,12 +51,12 @@ export function trialOf(
         run.errors >= errors * 2 ** (setbacks.get(key) ?? 0) && nowMs - run.failedAt < baseEjectionMs,
     );
   // Errors at one endpoint are no reason to move the requests for others.
-  const keysOf = (key: number, { endpoints }: Run) => (key === ANY && endpoints.size === 1 ? [] : [key]);
-  const free = longerThan(ERRORS_MIN).flatMap(([key, run]) => keysOf(key, run));
+  const coveredBy = (key: number, { endpoints }: Run) => (key === ANY && endpoints.size === 1 ? [] : [key]);
+  const free = longerThan(ERRORS_MIN).flatMap(([key, run]) => coveredBy(key, run));
   if (free.length === 0) return null;
   const strict = longerThan(STRICT.errorsMin).flatMap(([key, run]) => {
     const { errors, senders, beganAt, failedAt } = run;
-    if (senders.size >= STRICT.sendersMin) return keysOf(key, run);
+    if (senders.size >= STRICT.sendersMin) return coveredBy(key, run);
     // An API may have only one or two callers. Their errors are not their own if the backend serves nobody for long.
     const servesNobody = key === ANY && (failedAt - beganAt >= intervalMs || errors >= ERRORS_OF_INTERVAL);
     return servesNobody ? [...senders.values()].filter((client) => client !== undefined) : [];
@@ -69,7 +69,7 @@ export const covers = (keys: readonly number[], { endpoint, client }: AttemptKey
 
 /** O(log). */
 export function trialCountsOf(backend: string, attempts: readonly LoggedAttempt[]): TrialCounts {
-  const tried = attempts.filter(({ trialOf, isMoot }) => trialOf === backend && !isMoot);
+  const tried = attempts.filter((one) => countsInTrial(backend, one));
   const [own, ofPeers] = [tried.filter((one) => !isSteered(one)), tried.filter(isSteered)];
   const failed = (some: readonly LoggedAttempt[]) => some.filter((one) => !isSuccess(one)).length;
   return {
@@ -125,6 +125,9 @@ export function failingIn(attempts: readonly LoggedAttempt[]): Set<string> {
   return failing;
 }
 
-/** It was chosen for being likely to fail, so it says nothing against the peer that got it. */
+export const countsInTrial = (backend: string, { trialOf, isMoot }: LoggedAttempt): boolean =>
+  trialOf === backend && !isMoot;
+
+/** A trial has sent it to a peer. It was likely to fail, so it says nothing against that peer. */
 export const isSteered = ({ backend, trialOf }: Pick<LoggedAttempt, 'backend' | 'trialOf'>): boolean =>
   trialOf !== undefined && trialOf !== backend;
