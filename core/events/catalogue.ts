@@ -151,6 +151,7 @@ const PROCESS_LOST = {
 const SHORTAGES = new Map([
   ['descriptors', 'it had no file descriptors left for further connections'],
   ['memory', 'it had no memory left for further connections'],
+  ['backlog', 'requests arrived faster than it could serve them'],
 ]);
 
 /** The event of a problem that only a check finds. */
@@ -618,14 +619,14 @@ export const CATALOGUE = {
   },
   'process-overloaded': {
     severity: 'warning',
-    when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s, or is full: `detail.kind` is then `descriptors` or `memory`',
+    when: 'a process has been [short of CPU time](self-hosting.md#overload) for 8 s, or is full: `detail.kind` is then `descriptors`, `memory` or `backlog`',
     message: ({ subject, lagMs, kind }: With<'lagMs' | 'kind'>) =>
       `${plain(subject)} was overloaded: ${SHORTAGES.get(kind) ?? `it lacked CPU time for 8 s or more, so each step of a request waited ${lagMs} ms`}`,
     repeats: 'by-subject',
     isFromHost: true,
     incident: {
       todo: (_subject: string, { kind }: { readonly kind: string }) =>
-        SHORTAGES.has(kind)
+        kind === 'descriptors' || kind === 'memory'
           ? 'Look for a slow backend, a traffic surge, or many streams and WebSockets, because all keep connections open. ' +
             `To admit more, ${kind === 'memory' ? 'give the machine or its container more memory' : RAISE_DESCRIPTORS}`
           : 'Roundel itself is short of CPU time. Add cores or cache more, and limit concurrent requests in the ' +

@@ -80,6 +80,11 @@ export class Heartbeat {
     return this.#call('PATCH');
   }
 
+  /** Resolves when the process has worked its way to this request, or has exited. */
+  ping(): Promise<unknown> {
+    return this.#call('HEAD');
+  }
+
   #call(method: string): Promise<unknown> {
     const sent = request({ ...this.#target, method, agent: false });
     return new Promise((resolve) => sent.on('error', resolve).on('close', resolve).end());

@@ -1,7 +1,7 @@
 // Responds to the liveness check of the self-hosted supervisor (local/supervision/heartbeat.ts). It waits for no Durable
 // Object, so it shows only that this process runs. The request stays open, and a byte in its body starts the drain
 // (graceful shutdown). A PATCH announces a restart, and a PUT prepares for its drain. GET and DELETE are for cache-shards.ts,
-// and OPTIONS is for announce-version.ts.
+// OPTIONS is for announce-version.ts, and HEAD is a ping.
 
 import { beginDrain } from '../../runtime/drain.ts';
 import { processLag } from '../../runtime/process-lag.ts';
@@ -25,11 +25,19 @@ export function isHeartbeat({ headers }: Request, { env }: Edge): boolean {
   return given.length === expected.length && crypto.subtle.timingSafeEqual(given, expected);
 }
 
+/** The delay shows the supervisor the backlog of this process, which includes the misses at the turnstile. */
+async function handlePing({ misses }: Edge): Promise<Response> {
+  await misses?.enter();
+  misses?.leave();
+  return new Response();
+}
+
 export function handleHeartbeat(
   request: Request,
   edge: Edge,
   executionCtx: ExecutionContext,
 ): Response | Promise<Response> {
+  if (request.method === 'HEAD') return handlePing(edge);
   if (request.method === 'PUT') return responseHold.begin().then(() => new Response());
   if (request.method === 'GET') return listGroups(edge);
   if (request.method === 'DELETE')

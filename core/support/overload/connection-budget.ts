@@ -21,8 +21,10 @@ const SETTLE_MS = 3_000;
 /** How fast an idle workerd accepts connections. */
 const ACCEPTS_PER_MS_MAX = 25;
 const CHECK_MS_MIN = 5;
+/** Fewer connections cause no backlog (backlog.ts). */
+const CROWD = 256;
 
-export type Shortage = 'descriptors' | 'memory';
+export type Shortage = 'descriptors' | 'memory' | 'backlog';
 
 const reserveOf = (limit: number): number => Math.min(limit / 2, RESERVE.ratio * limit + RESERVE.descriptors);
 
@@ -85,10 +87,14 @@ export class ConnectionBudget {
     return this.#descriptors;
   }
 
+  get connections(): number {
+    return this.#accepted + this.#queued;
+  }
+
   /** Any other process is too far from its limits to need a census. */
   get isCrowded(): boolean {
     const connections = this.#descriptors / DESCRIPTORS_PER_SOCKET + this.#queued;
-    return connections >= Math.min(this.#byDescriptors, this.#guaranteed) / 2;
+    return connections >= Math.min(CROWD, this.#byDescriptors / 2, this.#guaranteed / 2);
   }
 
   /** Why the process is full, or null. */
@@ -109,7 +115,7 @@ export class ConnectionBudget {
   }
 
   get #memoryRoom(): number {
-    return Math.max(this.#guaranteed, this.#memory.connectionsMax) - this.#accepted - this.#queued;
+    return Math.max(this.#guaranteed, this.#memory.connectionsMax) - this.connections;
   }
 
   /** The clients that may have come since the census. */

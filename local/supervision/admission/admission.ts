@@ -1,12 +1,14 @@
 // Admission control for a self-hosted server. New connections go to the workerd processes that have room. While none
 // has, the supervisor takes them and refuses them. Open connections are not affected.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ConnectionBudget } from '../../../core/support/overload/connection-budget.ts';
+import { Backlog } from '../../../core/support/overload/backlog.ts';
+import { ConnectionBudget, type Shortage } from '../../../core/support/overload/connection-budget.ts';
 import { sentenceOf } from '../../support/start-error.ts';
 import type { Listener } from '../../workerd/edge-processes.ts';
 import { descriptorCount, descriptorLimit, memoryLimit, memoryOf } from '../../workerd/process-table.ts';
 import type { ListeningProcess, ServedEdge } from '../../workerd/serve-edge.ts';
 import { forEachConnection, queueLengthOf } from '../../workerd/socket-calls.ts';
+import { Heartbeat } from '../heartbeat.ts';
 import { Diversion } from './diversion.ts';
 import { type Events, RefusalReports } from './refusal-reports.ts';
 import { Refusals } from './refusals.ts';
@@ -19,9 +21,14 @@ export interface AdmissionOptions {
   readonly notify: (line: string) => void;
 }
 
-type Measured = ListeningProcess & { readonly budget: ConnectionBudget };
+type Measured = ListeningProcess & {
+  readonly budget: ConnectionBudget;
+  readonly backlog: Backlog;
+  readonly shortage: Shortage | null;
+};
 
 const CHECK_MS_MAX = 100;
+const SURGE_CHECK_MS = 20;
 /** Before Linux 6.2, a check lists all descriptors. The pause after it is this many times its duration, up to the maximum. */
 const PAUSE_FACTOR = 4;
 /** A process that seems full may only have opened sockets to its backends, so it gets the next census sooner. */
@@ -67,7 +74,11 @@ export class Admission {
       const pauseMsMin = PAUSE_FACTOR * (performance.now() - startedAt);
       this.#divert();
       void this.#takeCensus();
-      const checkInMs = Math.min(...this.#processes.map(({ budget }) => budget.checkInMs));
+      const checkInMs = Math.min(
+        ...this.#processes.map(({ budget, backlog }) =>
+          Math.min(budget.checkInMs, backlog.isInSurge(startedAt) ? SURGE_CHECK_MS : CHECK_MS_MAX),
+        ),
+      );
       await sleep(Math.min(CHECK_MS_MAX, Math.max(pauseMsMin, checkInMs)), undefined, { ref: false });
     }
   }
@@ -81,18 +92,23 @@ export class Admission {
   #measure(): void {
     const { edge } = this.#options;
     this.#processes = edge.listening().map((one) => {
-      const budget =
-        this.#processes.find(({ pid }) => pid === one.pid)?.budget ??
-        new ConnectionBudget({
+      const { budget, backlog } = this.#processes.find(({ pid }) => pid === one.pid) ?? {
+        budget: new ConnectionBudget({
           ...this.#limits,
           processes: edge.processes.length,
-          serving: edge.processes.filter(({ first }) => first.ports.length > 0).length,
-        });
+          serving: this.#serving,
+        }),
+        backlog: new Backlog(),
+      };
       budget.record(
         descriptorCount(one.pid),
         sum(one.listeners.map(({ socket }) => queueLengthOf(socket.fd))),
       );
-      return { ...one, budget };
+      const nowMs = performance.now();
+      if (budget.isCrowded && one.listeners.some(isHttp) && backlog.beginPing(nowMs))
+        void new Heartbeat(one.heartbeat).ping().then(() => backlog.endPing(performance.now()));
+      const shortage = budget.shortage ?? (backlog.isTooLong(nowMs, budget.connections) ? 'backlog' : null);
+      return { ...one, budget, backlog, shortage };
     });
   }
 
@@ -100,14 +116,15 @@ export class Admission {
   async #takeCensus(): Promise<void> {
     const nowMs = performance.now();
     const { min, max } = CENSUS_PAUSE_MS;
-    const isAnyFull = this.#processes.some(({ budget }) => budget.shortage !== null);
+    const isAnyFull = this.#processes.some(({ shortage }) => shortage !== null);
     const pauseMs = isAnyFull ? Math.min(max, Math.max(min, PAUSE_FACTOR * this.#census.ms)) : max;
     if (nowMs < this.#census.endedAt + pauseMs || !this.#processes.some(({ budget }) => budget.isCrowded))
       return;
     this.#census.endedAt = Number.POSITIVE_INFINITY;
     const usedBytes = sum(this.#processes.map(({ pid }) => memoryOf(pid)));
-    const counted = this.#processes.map(({ budget, listeners }) => ({
+    const counted = this.#processes.map(({ budget, backlog, listeners }) => ({
       budget,
+      backlog,
       ports: listeners.map(({ socket }) => socket.port),
       census: { nowMs, usedBytes, descriptors: budget.descriptors, accepted: 0 },
     }));
@@ -118,16 +135,27 @@ export class Admission {
       const perDescriptor = isTold ? count / (sum(sharing.map(({ descriptors }) => descriptors)) || 1) : 1;
       for (const census of sharing) census.accepted += perDescriptor * census.descriptors;
     }
-    for (const { budget, census } of counted) budget.recordCensus(census);
+    for (const { budget, backlog, census } of counted) {
+      budget.recordCensus(census);
+      backlog.record({
+        ...census,
+        connections: budget.connections,
+        refused: this.#reports.total / this.#serving,
+      });
+    }
     this.#census = { endedAt: performance.now(), ms: performance.now() - nowMs };
   }
 
   #divert(): void {
-    const listeners = this.#processes.flatMap(({ number, listeners, budget: { shortage } }) => {
+    const listeners = this.#processes.flatMap(({ number, listeners, shortage }) => {
       const cause = shortage && { name: `process-${number}`, shortage };
       // Key-value watches can fill a process that has only the objects. Visitors are still served, so it is only reported.
       if (cause && !listeners.some(isHttp)) this.#reports.warn(cause);
-      return listeners.map((listener) => ({ ...listener, cause }));
+      // A backlog of pages is no reason to keep Redis clients out.
+      return listeners.map((one) => ({
+        ...one,
+        cause: shortage === 'backlog' && !isHttp(one) ? null : cause,
+      }));
     });
     const byAddress = Map.groupBy(listeners, ({ socket }) => `${socket.host} port ${socket.port}`);
     for (const [address, diversion] of this.#diversions) if (!byAddress.has(address)) diversion.end();
@@ -149,6 +177,10 @@ export class Admission {
         this.#options.notify(`warning: cannot refuse the connections to ${address}: ${sentenceOf(error)}`);
       }
     }
+  }
+
+  get #serving(): number {
+    return this.#options.edge.processes.filter(({ first }) => first.ports.length > 0).length;
   }
 
   #leastLoaded(): Measured | undefined {

@@ -14,7 +14,8 @@ function listen(host: string, port: number, onConnection?: (connection: Socket) 
   const handle = new BoundSocket({ host, port, reusePort: true });
   const bound = { fd: handle.fd(), port: handle.address().port };
   const server = createServer({ allowHalfOpen: true }, onConnection).on('error', () => {});
-  return { ...bound, server: server.listen({ handle, backlog: BACKLOG }).unref() };
+  // With a handle, Node ignores a `backlog` among the options.
+  return { ...bound, server: server.listen({ handle }, BACKLOG).unref() };
 }
 
 /** Why this system cannot divert connections, or null. It tries on a port of its own. */

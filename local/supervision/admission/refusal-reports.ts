@@ -16,6 +16,7 @@ interface Cause {
 export class RefusalReports {
   /** The process that is full, or was the last to be. */
   cause: Cause | null = null;
+  total = 0;
   readonly #events: Events;
   #unreported = 0;
   #isWaiting = false;
@@ -26,6 +27,7 @@ export class RefusalReports {
   }
 
   count(): void {
+    this.total++;
     this.#unreported++;
     if (!this.#isWaiting) this.#report();
   }

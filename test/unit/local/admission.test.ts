@@ -93,6 +93,24 @@ describe('on Linux', onlyIf(whyNoDiversion() === null, 'needs Linux'), () => {
     diversion.end();
   });
 
+  it('queues more connections for refusal than the 511 that Node does by default', async () => {
+    const socket = await listen(() => {});
+    const diversion = new Diversion((connection) => connection.on('error', () => {}));
+    onTestFinished(() => diversion.end());
+    diversion.update([socket], []);
+    const opened = open(socket.port, 600);
+    // The clients connect before the event loop accepts any of them.
+    await new Promise((resolve) => process.nextTick(resolve));
+    const port = socket.port.toString(16).toUpperCase().padStart(4, '0');
+    const listeners = new RegExp(`:${port} 0+:0+ 0A \\w+:(\\w+)`, 'g');
+    const queued = [...readFileSync('/proc/net/tcp', 'latin1').matchAll(listeners)];
+    const somaxconn = Number(readFileSync('/proc/sys/net/core/somaxconn', 'latin1'));
+    expect(Math.max(...queued.map(([, hex]) => Number(`0x${hex}`)))).toBeGreaterThanOrEqual(
+      Math.min(600, somaxconn),
+    );
+    await opened;
+  });
+
   it.each(hosts)('counts accepted and queued connections on %s apart', async (host) => {
     let accepted = 0;
     const accepting = await listen(() => accepted++, 0, host);

@@ -45,7 +45,7 @@ it.each([
 
 it('forgets the census when the crowd has left', () => {
   const at = budgetAfter({ descriptors: 6_000, accepted: 1_500 });
-  expect(areFull(at, [4_000, 2_000, 4_000, 1_999, 4_000])).toEqual([false, false, false, false, true]);
+  expect(areFull(at, [4_000, 512, 4_000, 511, 4_000])).toEqual([false, false, false, false, true]);
 });
 
 it('is checked more often as its room shrinks', () => {

@@ -20,6 +20,7 @@ it.each([
   ['process-crashed', { reason: 'signal SIGKILL' }, /SIGKILL/, /memory/],
   ['process-overloaded', { kind: 'descriptors' }, /file descriptors/, /slow backend.*LimitNOFILE/],
   ['process-overloaded', { kind: 'memory' }, /no memory/, /slow backend.*more memory/],
+  ['process-overloaded', { kind: 'backlog' }, /faster than/, /CPU time.*proxy/],
   ['process-overloaded', { lagMs: 70 }, /70 ms/, /CPU time.*proxy/],
 ])('%s with %j has the advice for its cause', (type, detail, what, todo) => {
   expect(problemsOf(type, ['process-0', detail])).toMatchObject([
