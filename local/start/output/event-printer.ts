@@ -1,5 +1,6 @@
 // Prints the edge's events to the terminal as they happen: one line each with a clock time, on stderr.
 
+import { definitionOf } from '../../../core/events/event.ts';
 import { EventTail } from '../../../core/monitoring/status/event-tail.ts';
 import { plain } from '../../../core/support/text/plain-text.ts';
 import { clause } from '../../../core/support/text/sentences.ts';
@@ -52,8 +53,9 @@ export class EventPrinter {
   /** Prints the problems that began before this start and are still open. Never rejects. */
   async printOpenProblems(nowMs: number): Promise<void> {
     const status = await this.#api.status().catch(() => null);
-    for (const { what, event } of status?.problems ?? []) {
-      if (event === null || !this.#tail.isRead(event)) this.#print(nowMs, clause(what), true);
+    for (const { kind = '', what, todo, event } of status?.problems ?? []) {
+      const remedy = definitionOf(kind).incident?.isTodoPrinted ? `. ${todo}` : '';
+      if (event === null || !this.#tail.isRead(event)) this.#print(nowMs, clause(what) + remedy, true);
     }
   }
 

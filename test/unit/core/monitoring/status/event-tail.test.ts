@@ -122,6 +122,17 @@ describe('the terminal', () => {
     expect(lines).toEqual(['01:53:07 backend demo/a is unhealthy', 'ask', '01:53:07 shard 1 rejects writes']);
   });
 
+  it('prints the remedy for a proxy that was noticed during the start', async () => {
+    const problem = { what: 'It is ignored', todo: 'List it', event: null };
+    const problems = ['local-proxy-unlisted', 'pool-down'].map((kind) => ({ ...problem, kind }));
+    const { lines, printer: one } = printer({ '/v1/status': { problems } });
+    await one.printOpenProblems(AT);
+    expect(lines.filter((line) => line !== 'ask')).toEqual([
+      '01:53:07 it is ignored. List it',
+      '01:53:07 it is ignored',
+    ]);
+  });
+
   it('gets no control characters, whoever chose them', async () => {
     const responses = { '/v1/events': { events: [] as StoredEvent[] }, '/v1/status': {} };
     const { lines, printer: one } = printer(responses);
