@@ -109,7 +109,7 @@ function samplesOf(batches: readonly TelemetryBatch[]): Iterable<Sample> {
 function urlSamplesOf(batches: readonly TelemetryBatch[], nowMs: number): Sample[] {
   return batches
     .flatMap(({ traffic }) => traffic?.urls ?? [])
-    .flatMap(({ route, url, endpoint, onset, unseen = NOTHING_UNSEEN, ...seen }): Sample[] => {
+    .flatMap(({ route, url, endpoint, onset, writes, unseen = NOTHING_UNSEEN, ...seen }): Sample[] => {
       const failed = seen.failed + unseen.failed;
       const lastAt = failed > 0 ? Math.max(seen.lastFailedAt, unseen.lastFailedAt) : nowMs;
       const [since, earlier] = onset ?? [lastAt, 0];
@@ -125,7 +125,7 @@ function urlSamplesOf(batches: readonly TelemetryBatch[], nowMs: number): Sample
         earlier,
         ...(unseen.failed > 0 && { isStale: true }),
       };
-      const ofUrl: Sample = { ...sample, scope: 'url', endpoint };
+      const ofUrl: Sample = { ...sample, scope: 'url', endpoint, writes };
       return endpoint === undefined ? [{ ...sample, scope: 'pages' }, ofUrl] : [ofUrl];
     });
 }

@@ -44,7 +44,7 @@ export class DiagnosticsRecorder {
 
   /** For a request that went to a backend, or failed. */
   request(line: RequestLine): void {
-    this.#summary.addUrlRequest(line.route, line.url, line.durationMs);
+    this.#summary.addUrlRequest(line.route, line.url, line.durationMs, line.method);
     if (line.status >= 500) this.#summary.addFailure(line);
   }
 

@@ -4,6 +4,7 @@
 
 import { mergeCookieNames } from '../../cache/not-cached-reasons.ts';
 import type { RequestLine } from '../../control-plane/api/diagnostics.ts';
+import { isSafe } from '../../http/methods.ts';
 import { endpointOf } from '../../http/url/endpoint.ts';
 import { OTHER } from './configured-names.ts';
 import { addDuration, addHistogram, type DurationHistogram } from './duration-histogram.ts';
@@ -45,6 +46,8 @@ export interface UrlCounts extends Counts, UrlRecord {
   collapsedMs?: number;
   /** When the first request failed, and how many had succeeded before. It is not merged. */
   onset?: readonly [at: number, earlier: number];
+  /** Those with an unsafe method. `earlier` had succeeded before the first failed. Not merged either. */
+  writes?: Record<'requests' | 'failed' | 'earlier', number>;
   /** What clients did not see: revalidations in the background, and failures that got a stale response. Not merged either. */
   unseen?: Pick<Counts, 'requests' | 'failed' | 'lastFailedAt'>;
 }
@@ -175,9 +178,10 @@ export class TrafficSummary {
   }
 
   /** O(1), amortized. */
-  addUrlRequest(route: string, url: string, durationMs: number): void {
+  addUrlRequest(route: string, url: string, durationMs: number, method = 'GET'): void {
     for (const counts of this.#urlAndEndpoint(route, url)) {
       counts.requests++;
+      if (!isSafe(method)) writesOf(counts).requests++;
       counts.totalMs += durationMs;
       counts.maxMs = Math.max(counts.maxMs, durationMs);
     }
@@ -196,6 +200,9 @@ export class TrafficSummary {
     for (const counts of ofUrl) {
       counts.url = boundedName(line.url);
       counts.onset ??= [line.at, Math.max(0, counts.requests - 1)];
+      if (isSafe(line.method)) continue;
+      const writes = writesOf(counts);
+      if (writes.failed++ === 0) writes.earlier = Math.max(0, writes.requests - 1);
     }
     for (const counts of [this.#routeCounts(line.route), ...ofUrl]) {
       counts.failed++;
@@ -316,6 +323,11 @@ export class TrafficSummary {
 }
 
 const noCounts = (route: string): Counts => ({ route, requests: 0, failed: 0, lastFailedAt: 0, reasons: [] });
+
+function writesOf(counts: UrlCounts): NonNullable<UrlCounts['writes']> {
+  counts.writes ??= { requests: 0, failed: 0, earlier: 0 };
+  return counts.writes;
+}
 
 function append(latest: RequestLine[], added: readonly RequestLine[]): void {
   latest.splice(0, latest.push(...added) - RANKED_MAX);

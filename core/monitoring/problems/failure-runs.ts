@@ -77,6 +77,8 @@ export interface Span extends Counts {
 export interface Sample extends Span {
   /** Successful requests before `since`, which count only for a run that had begun. */
   readonly earlier?: number;
+  /** Of a URL. Here `requests` includes `earlier`. */
+  readonly writes?: (Counts & { readonly earlier: number }) | undefined;
 }
 
 /**
@@ -92,6 +94,8 @@ export interface FailureRun extends Span {
   readonly spared?: string | undefined;
   /** For a URL: it has only failed together with others, and those work again. */
   readonly isOutageOver?: boolean;
+  /** For a URL of which only writes fail: the reads that are left out of the counts. */
+  readonly sparedReads?: number;
   /** For a URL. Unset until it is needed. */
   readonly role?: UrlRole | undefined;
 }
@@ -118,7 +122,7 @@ export function withSamples(
   const byKey = new Map(currentRuns(runs, nowMs).map((run) => [keyOf(run), run]));
   for (const sample of samples.toSorted((a, b) => a.since - b.since)) {
     const key = keyOf(sample);
-    const run = sample.scope === 'pages' ? withPage(byKey, sample) : withSample(byKey.get(key), sample);
+    const run = sample.scope === 'pages' ? withPage(byKey, sample) : withWrites(byKey.get(key), sample);
     if (run === undefined) byKey.delete(key);
     else byKey.set(key, run);
   }
@@ -133,6 +137,16 @@ export function withSamples(
       kept.set(place, rank + 1);
       return rank < RUNS_MAX;
     });
+}
+
+/** A form may load while every submission fails, so its reads do not dilute that. Bots also post to pages that take no writes. */
+function withWrites(run: FailureRun | undefined, { writes, ...sample }: Sample): FailureRun | undefined {
+  const { requests = 0, failed = 0, earlier = 0 } = writes ?? {};
+  const isOfWrites = failed === sample.failed && (failed > 0 || run?.sparedReads !== undefined);
+  if (!isOfWrites || (run?.role ?? 'essential') !== 'essential') return withSample(run, sample);
+  const next = withSample(run, { ...sample, requests: requests - earlier, earlier });
+  const reads = sample.requests + (sample.earlier ?? 0) - requests;
+  return next && { ...next, sparedReads: (run?.sparedReads ?? 0) + reads };
 }
 
 /** It also marks the URLs in `runs` whose outage is over, since many of them will not be requested again. */

@@ -129,9 +129,9 @@ export function urlProblems(
   const broken = failingPools(configuredRuns(inputs), inputs.nowMs).map(({ name }) => name);
   const reported = reportedPools(configuredRuns(inputs), inputs).map(({ name }) => name);
   return failing.flatMap((run) => {
-    const { subject, url, endpoint, failed, since, isStale, spared } = run;
+    const { subject, url, endpoint, failed, since, isStale, spared, sparedReads } = run;
     const where = `${url === undefined ? 'on route' : 'for'} ${plain(nameOf(run))}`;
-    const rest = `${spared ? ', apart from one URL that works' : ''}${isStale ? ': visitors get stale pages' : ''}`;
+    const rest = `${spared ? ', apart from one URL that works' : ''}${sparedReads ? ', apart from reads that work' : ''}${isStale ? ': visitors get stale pages' : ''}`;
     const whatWith = (example: string) =>
       `${failed} of ${requestsOf(run)} requests ${where}${example} failed${rest}`;
     const pools = routesOf(inputs).flatMap((route) => (route.id === subject ? poolsOfRoute(route) : []));

@@ -21,7 +21,7 @@ async function playRight(site: WatchedSite) {
 
 // Site 6 fails in two pools for different causes, and site 33 has a dead backend and no probes.
 it.each([1, 2, 3, 4, 6, 33])('names each fault of site %i truly and in time, and its end', async (seed) => {
-  expect((await playRight(withTwoFaults(seed))).failing).not.toEqual([]);
+  expect((await playRight(withTwoFaults(seed, false))).failing).not.toEqual([]);
 });
 
 it.each([
@@ -30,7 +30,7 @@ it.each([
   ['a backend of a cached site answers only 404', 62],
   ['a backend freezes after a broken URL has failed on it', 100],
 ])('names the faults when %s, on site %i', async (_, seed) => {
-  expect((await playRight(withTwoFaults(seed))).failing).not.toEqual([]);
+  expect((await playRight(withTwoFaults(seed, false))).failing).not.toEqual([]);
 });
 
 // Site 5 drains and restarts one server four times.
@@ -63,8 +63,8 @@ it.each([
   ['scanner', 3],
   ['maintenance route', 4],
   ['cached error', 5],
-])('judges the %s of site %i by what visitors saw', async (kind, seed) => {
-  const site = withTrap(seed);
-  expect(site.summary).toContain(kind);
+  ['form that loads, and whose submissions fail', 7],
+] as const)('judges the %s of site %i by what visitors saw', async (kind, seed) => {
+  const site = withTrap(seed, kind);
   expect((await playRight(site)).failing).toHaveLength(kind === 'scanner' ? 0 : 1);
 });

@@ -20,6 +20,8 @@ export interface Findings {
 }
 
 const DEADLINE_MS = 75_000;
+/** Without probes, only a timeout shows that a backend is frozen, and an attempt may take 60 s. */
+const UNPROBED_FREEZE_DEADLINE_MS = 105_000;
 /** A backend is under traffic if it got a visit this often before its fault. */
 const VISIT_GAP_MS = 6_000;
 
@@ -47,6 +49,12 @@ export function judge(site: WatchedSite, history: WatchedHistory): Findings {
     failing.filter((one) => matches(naming(one), one)).map(({ name }) => name);
   const endOf = (alert: Alert) =>
     alerts.slice(alerts.indexOf(alert)).find((one) => one.state === 'ended' && keyOf(one) === keyOf(alert));
+  const isUnprobedFreeze = site.pauses.length > 0 && site.config.pools?.web?.health === undefined;
+  const dueMsOf = ({ pool, fromMs }: Subject) =>
+    fromMs +
+    (isUnprobedFreeze && pool === 'web' && fromMs === site.pauses[0]?.fromMs
+      ? UNPROBED_FREEZE_DEADLINE_MS
+      : DEADLINE_MS);
   const isCovered = ({ pool, fromMs, mustPage }: Subject) =>
     !mustPage &&
     began.some(
@@ -62,7 +70,7 @@ export function judge(site: WatchedSite, history: WatchedHistory): Findings {
     failing: namesOf(() => true),
     missed: namesOf((named, subject) => named.length === 0 && !isCovered(subject)),
     covered: namesOf((named, subject) => named.length === 0 && isCovered(subject)),
-    late: namesOf(([first], { fromMs }) => first !== undefined && first.atMs > fromMs + DEADLINE_MS),
+    late: namesOf(([first], subject) => first !== undefined && first.atMs > dueMsOf(subject)),
     // An end that comes while the fault lasts does not count.
     unended: namesOf(
       (named, { untilMs }) =>

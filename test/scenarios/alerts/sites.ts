@@ -21,8 +21,8 @@ const STREAM_CLIENTS = 8;
 const chanceOf = (seed: number, trait: number): Chance => new Chance(seededRandom(1_000_003 * trait + seed));
 
 /** Even seeds have a cache. The generator's visits are replayed at a steady rate, which drops once every alert is due. */
-function steadySite(seed: number, untilS: number, gapMs = 500): WatchedSite {
-  const site = generateBrokenSite(seed);
+function steadySite(seed: number, untilS: number, gapMs = 500, maySpareUrls = true): WatchedSite {
+  const site = generateBrokenSite(seed, maySpareUrls);
   const enabled = seed % 2 === 0;
   const chance = new Chance(seededRandom(seed));
   const models = site.visits.filter(({ signsIn }) => !signsIn);
@@ -132,8 +132,8 @@ function withStreams(site: WatchedSite, share: number, untilS: number): WatchedS
   return { ...site, summary: `${site.summary}, event streams`, streams };
 }
 
-export function withTwoFaults(seed: number): WatchedSite {
-  const site = withSecondFault(withFirstFault(steadySite(seed, UNTIL_S)));
+export function withTwoFaults(seed: number, maySpareUrls = true): WatchedSite {
+  const site = withSecondFault(withFirstFault(steadySite(seed, UNTIL_S, 500, maySpareUrls)));
   const polled = { ...site, calls: [statusAt(POLL_S), ...(site.calls ?? [])] };
   return withStreams(withStrayFailures(polled, [chanceOf(seed, 4).pick([27, 45]), POLL_S - 14]), 0.25, 240);
 }
@@ -300,6 +300,7 @@ const TRAPS = [
   'scanner',
   'maintenance route',
   'cached error',
+  'form that loads, and whose submissions fail',
 ] as const;
 type Trap = (typeof TRAPS)[number];
 
@@ -312,8 +313,7 @@ const FEED = { 'content-type': 'application/rss+xml' };
 const BREAKS = { exception: { ...TRAPPED, status: 500 } };
 
 /** A cached site with working pages, and one of TRAPS, which the seeds take in turn. */
-export function withTrap(seed: number): WatchedSite {
-  const kind = TRAPS[seed % TRAPS.length] as Trap;
+export function withTrap(seed: number, kind = TRAPS[seed % TRAPS.length] as Trap): WatchedSite {
   const { login: _, ...steady } = steadySite(seed, TRAP_S, 200);
   const routes = (steady.config.routes ?? []).map((one) => ({
     ...one,
@@ -392,6 +392,24 @@ const TRAP_SETTERS: Record<Trap, (site: WatchedSite, chance: Chance) => WatchedS
       ...site,
       subjects: [{ ...url('/checkout', TRAPPED), mustPage: true }],
       visits: changed(site, (i) => (isLone(i) ? checkout : account)),
+    };
+  },
+
+  'form that loads, and whose submissions fail'(site, chance) {
+    // Telemetry drops the query's values, so it sees one URL.
+    const form = { target: '/checkout?step=form', resource: { workMs: 20 } };
+    const order = {
+      target: '/checkout?step=pay',
+      method: 'POST',
+      resource: { workMs: 20, ...BREAKS },
+    } as const;
+    const every = chance.pick([3, 5, 13]);
+    return {
+      ...site,
+      subjects: [{ ...url('/checkout', TRAPPED), mustPage: true }],
+      visits: changed(site, (i) =>
+        isLone(i) ? order : i % every === 0 ? form : { ...form, target: '/account' },
+      ),
     };
   },
 

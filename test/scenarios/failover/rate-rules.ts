@@ -15,7 +15,9 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const sites = [
-  ...(positionals.length > 0 ? positionals : ['1-500']).flatMap(seedsIn).map(generateBrokenSite),
+  ...(positionals.length > 0 ? positionals : ['1-500'])
+    .flatMap(seedsIn)
+    .map((seed) => generateBrokenSite(seed)),
   ...seedsIn(values.healthy).map(generateSite),
 ];
 const build = new Build(SWITCHES);

@@ -31,7 +31,7 @@ const AFTERMATH_MS = 10_000;
 /** One server can do all the work at this load. */
 const LOAD_MAX = 0.5;
 
-export function generateBrokenSite(seed: number): Site {
+export function generateBrokenSite(seed: number, maySpareUrls = true): Site {
   const chance = new Chance(seededRandom(seed));
   const shape = drawShape(chance);
   const { config, servers, summary } = drawDeployment(chance, BROKEN, shape);
@@ -96,7 +96,9 @@ export function generateBrokenSite(seed: number): Site {
     ...visitors,
   };
   const shaped = withShape(site, shape, names.session);
-  return incident === 'pages' && chance.hits(1 / 3) ? withSomeUrlsFailing(shaped, chance) : shaped;
+  return maySpareUrls && incident === 'pages' && chance.hits(1 / 3)
+    ? withSomeUrlsFailing(shaped, chance)
+    : shaped;
 }
 
 /** Only the first victim fails, and only one page or the folder around it. */

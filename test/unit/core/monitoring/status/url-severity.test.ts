@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest';
 import type { RequestLine } from '../../../../../core/control-plane/api/diagnostics.ts';
 import { failureContextOf, withUrlRoles } from '../../../../../core/monitoring/metrics/failure-report.ts';
-import { TrafficSummary } from '../../../../../core/monitoring/metrics/traffic-summary.ts';
+import { TrafficSummary, type UrlCounts } from '../../../../../core/monitoring/metrics/traffic-summary.ts';
 import { recordOfResponse } from '../../../../../core/monitoring/metrics/url-record.ts';
-import type { FailureRun } from '../../../../../core/monitoring/problems/failure-runs.ts';
+import { type FailureRun, withSamples } from '../../../../../core/monitoring/problems/failure-runs.ts';
 import type { Recorded } from '../../../../../core/monitoring/status/status-inputs.ts';
 import { isOfMinorUrl, isUrlDown } from '../../../../../core/monitoring/status/url-severity.ts';
 
@@ -111,4 +111,40 @@ it('a URL that visitors depend on is down only if most of them get an error', ()
     false,
     false,
   ]);
+});
+
+/** One batch of a form that is loaded nine times for each submission. Returns the run of its URL. */
+function afterBatch(before: FailureRun | undefined, failing: readonly string[], ...methods: string[]) {
+  const at = (before?.lastAt ?? NOW) + 10_000;
+  const summary = new TrafficSummary();
+  for (const method of methods.flatMap((one) => [...Array<string>(9).fill('GET'), one])) {
+    summary.addUrlRequest('site', '/form', 1, method === 'OK' ? 'POST' : method);
+    if (failing.includes(method))
+      summary.addFailure({ at, route: 'site', url: '/form', method } as RequestLine);
+  }
+  const { requests, failed, writes, onset: [, earlier] = [at, 0] } = summary.urls[0] as UrlCounts;
+  const sample = { scope: 'url', subject: 'site', url: '/form', since: at, lastAt: at } as const;
+  return withSamples(
+    before ? [before] : [],
+    [{ ...sample, requests: requests - earlier, failed, earlier, writes }],
+    at,
+  )[0];
+}
+
+it('leaves out the reads of a URL while only its writes fail, until those work again', () => {
+  const begun = afterBatch(undefined, ['POST'], 'OK', 'POST', 'POST');
+  expect(begun).toMatchObject({ requests: 2, failed: 2, sparedReads: 27 });
+  const read = afterBatch({ ...(begun as FailureRun), role: 'essential' }, [], 'GET');
+  expect(read).toMatchObject({ after: { requests: 0 }, sparedReads: 37 });
+  const lasting = afterBatch(read, ['POST'], 'OK', 'POST', 'POST', 'POST');
+  expect(lasting).toMatchObject({ requests: 6, failed: 5, role: 'essential' });
+  expect(afterBatch(lasting, [], 'OK')?.after.requests).toBe(1);
+});
+
+it('counts the reads of a URL whose writes have never worked, or whose reads fail too', () => {
+  const begun = afterBatch(undefined, ['POST'], 'POST', 'POST') as FailureRun;
+  expect(afterBatch({ ...begun, role: 'ordinary' }, ['POST'], 'POST', 'POST')).toBeUndefined();
+  const all = afterBatch(undefined, ['GET', 'POST'], 'POST');
+  expect([all?.requests, all?.sparedReads]).toEqual([10, undefined]);
+  expect(afterBatch(all, [], 'GET')?.after.requests).toBe(10);
 });
