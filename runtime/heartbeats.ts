@@ -16,10 +16,10 @@ export class Heartbeats {
   readonly #delayed = new Map<Wait, Beat>();
   #roundAt = Number.NEGATIVE_INFINITY;
 
-  constructor(now: () => number, everyMs: number) {
+  constructor(now: () => number, everyMs: number, timersPerSecond = TIMERS_PER_SECOND) {
     this.#now = now;
     this.#everyMs = everyMs;
-    this.#waits = new Waits(now, within, TIMERS_PER_SECOND);
+    this.#waits = new Waits(now, within, timersPerSecond);
   }
 
   /** Calls `beat` at each interval, until the returned function is called. */

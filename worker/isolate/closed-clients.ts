@@ -17,6 +17,8 @@ interface ClientRequest {
 const INTERVAL_MS = 100;
 /** A request that is watched is checked at this interval, and causes a lookup if the list is half as old. */
 const WATCH_MS = 1_000;
+/** One request's timer checks for all, so a crowd needs few. */
+const TIMERS_PER_SECOND = 2;
 const TIMEOUT_MS = 5_000;
 
 const NOTHING = (): void => {};
@@ -38,7 +40,7 @@ export class ClosedClients {
   constructor(service: Service | undefined, now: () => number) {
     this.#service = service;
     this.#now = now;
-    this.#checks = new Heartbeats(now, WATCH_MS);
+    this.#checks = new Heartbeats(now, WATCH_MS, TIMERS_PER_SECOND);
   }
 
   /** True if the client of a request that came at `startedAt` is known to have closed. Never waits. */

@@ -24,17 +24,19 @@ export interface Demand {
 }
 
 export class Backlog {
-  #ping = { sentAt: Number.NEGATIVE_INFINITY, isPending: false, lastMs: 0 };
+  #ping = { sentAt: Number.NEGATIVE_INFINITY, isPending: false, lastMs: 0, descriptors: 0 };
   #before: Demand | null = null;
   #intervals = 0;
   #connectionsMax = 0;
   #surgeUntil = Number.NEGATIVE_INFINITY;
 
   /** Returns true if a ping must be sent now. `endPing` must follow. */
-  beginPing(nowMs: number): boolean {
-    const { sentAt, isPending } = this.#ping;
-    if (isPending || (!this.isInSurge(nowMs) && nowMs - sentAt < LATE_MS)) return false;
-    this.#ping = { ...this.#ping, sentAt: nowMs, isPending: true };
+  beginPing(nowMs: number, descriptors: number): boolean {
+    const { sentAt, isPending, lastMs } = this.#ping;
+    // Clients that only wait must cost no CPU time.
+    const mayBeBehind = lastMs >= TOLERATED_MS || descriptors !== this.#ping.descriptors;
+    if (isPending || !(this.isInSurge(nowMs) || (mayBeBehind && nowMs - sentAt >= LATE_MS))) return false;
+    this.#ping = { sentAt: nowMs, isPending: true, lastMs, descriptors };
     return true;
   }
 

@@ -105,7 +105,7 @@ export class Admission {
         sum(one.listeners.map(({ socket }) => queueLengthOf(socket.fd))),
       );
       const nowMs = performance.now();
-      if (budget.isCrowded && one.listeners.some(isHttp) && backlog.beginPing(nowMs))
+      if (budget.isCrowded && one.listeners.some(isHttp) && backlog.beginPing(nowMs, budget.descriptors))
         void new Heartbeat(one.heartbeat).ping().then(() => backlog.endPing(performance.now()));
       const shortage = budget.shortage ?? (backlog.isTooLong(nowMs, budget.connections) ? 'backlog' : null);
       return { ...one, budget, backlog, shortage };

@@ -17,7 +17,7 @@ function play(...phases: readonly (readonly Second[])[]): string {
     .flat()
     .map(({ connections, delayMs, isPaused, ...second }, i) => {
       const nowMs = 1_000 * (i + 1);
-      if (backlog.beginPing(nowMs - delayMs)) backlog.endPing(nowMs);
+      if (backlog.beginPing(nowMs - delayMs, connections)) backlog.endPing(nowMs);
       refused += second.refused ?? 0;
       if (!isPaused) descriptors++;
       backlog.record({ nowMs, connections, descriptors, refused });
@@ -80,15 +80,21 @@ it('leaves room for the crowd that was there before, and a few more', () => {
 it('forgets a crowd of long ago', () => {
   const backlog = new Backlog();
   backlog.record({ nowMs: 0, connections: 50_000, descriptors: 0, refused: 0 });
-  backlog.beginPing(60_000);
+  backlog.beginPing(60_000, 1);
   for (let i = 1; i <= 6; i++)
     backlog.record({ nowMs: 60_000 + 1_000 * i, connections: 1_000 * i, descriptors: i, refused: 1_000 * i });
   expect(backlog.isTooLong(66_000, 6_000)).toBe(true);
 });
 
-it('has one ping under way at most, and pauses between them unless there is a surge', () => {
+it('has one ping under way at most, pauses between them, and sends none while a calm process stays as it is', () => {
   const backlog = new Backlog();
-  expect([backlog.beginPing(0), backlog.beginPing(600)]).toEqual([true, false]);
-  backlog.endPing(10);
-  expect([backlog.beginPing(499), backlog.beginPing(500)]).toEqual([false, true]);
+  expect([backlog.beginPing(0, 1), backlog.beginPing(600, 2)]).toEqual([true, false]);
+  backlog.endPing(99);
+  expect([backlog.beginPing(499, 2), backlog.beginPing(500, 1), backlog.beginPing(500, 2)]).toEqual([
+    false,
+    false,
+    true,
+  ]);
+  backlog.endPing(600);
+  expect(backlog.beginPing(1_000, 2)).toBe(true);
 });
