@@ -9,9 +9,9 @@ const DESCRIPTORS_PER_SOCKET = 2;
 const DESCRIPTORS_PER_CONNECTION = 2 * DESCRIPTORS_PER_SOCKET;
 /** The reserve is for database files, admin calls, and the connections that arrive between two checks. */
 const RESERVE = { descriptors: 1_024, ratio: 0.1 };
-/** Any new connection may become a stalled download, which takes this much. A WebSocket takes a seventh of it. */
-const CONNECTION_BYTES = 1.5e6;
-/** The rest of the memory is for the supervisor and the kernel's socket buffers. */
+/** Any new connection may become a stalled download, which takes this much. A WebSocket takes a tenth of it. */
+const CONNECTION_BYTES = 2e6;
+/** The rest of the memory is for the kernel's socket buffers, and for what connections take after they were counted. */
 const MEMORY_RATIO = 3 / 4;
 const PROCESS_BYTES = 200e6;
 /** A process must serve somebody, however small its machine is. */

@@ -121,7 +121,7 @@ export class Admission {
     if (nowMs < this.#census.endedAt + pauseMs || !this.#processes.some(({ budget }) => budget.isCrowded))
       return;
     this.#census.endedAt = Number.POSITIVE_INFINITY;
-    const usedBytes = sum(this.#processes.map(({ pid }) => memoryOf(pid)));
+    const usedBytes = sum([process, ...this.#processes].map(({ pid }) => memoryOf(pid)));
     const counted = this.#processes.map(({ budget, backlog, listeners }) => ({
       budget,
       backlog,

@@ -78,15 +78,15 @@ describe('with 2 GB for two serving processes and a third', () => {
     return { budget, connections: 2 * accepted };
   }
 
-  it.each([1.5e6, 215e3])('admits connections of %d bytes until three quarters are used', (bytesEach) => {
+  it.each([2e6, 215e3])('admits connections of %d bytes until three quarters are used', (bytesEach) => {
     const { budget, connections } = fill(bytesEach);
     expect(budget.shortage).toBe('memory');
     expect((BASE_BYTES + connections * bytesEach) / 1.5e9).toBeCloseTo(1, 1);
   });
 
-  it('admits 600 again, although the processes keep their memory', () => {
+  it('admits 450 again, although the processes keep their memory', () => {
     const { budget } = fill(215e3);
-    const shortages = [300, 299].map((accepted, i) => {
+    const shortages = [225, 224].map((accepted, i) => {
       budget.record(4 * accepted, 0);
       budget.recordCensus({
         nowMs: 200_000 + 3_000 * i,
@@ -107,6 +107,6 @@ describe('with 2 GB for two serving processes and a third', () => {
   });
 
   it('serves some clients in a container that is too small', () => {
-    expect(fill(1.5e6, { memoryBytes: 256e6 }).connections).toBe(128);
+    expect(fill(2e6, { memoryBytes: 256e6 }).connections).toBe(128);
   });
 });
