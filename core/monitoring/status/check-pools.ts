@@ -18,6 +18,7 @@ import {
   poolInPanic,
   sentence,
 } from '../../support/text/sentences.ts';
+import { LASTING_MS } from '../problems/alert-rules.ts';
 import type { Finding } from '../problems/problem.ts';
 import type { Commands } from './commands.ts';
 import { PoolAttempts } from './failing-backends.ts';
@@ -139,7 +140,7 @@ function faultOf(
   if (state === 'ejected') {
     const [shared, event] = [seen?.sharedEjection, latestEvent('backend-ejected')];
     const what = backendEjected(subject, shared ?? { cause: cause ?? '', rule }, shared?.evidence);
-    const since = (shared ?? event)?.at ?? null;
+    const since = shared ? firstEjectionAt(subject, shared.at, events) : (event?.at ?? null);
     return { backend, type: state, what, since, event, rule, ...(shared ? { isOutlier: true } : { isSlow }) };
   }
   if (seen?.state === 'unhealthy') {
@@ -150,6 +151,16 @@ function faultOf(
   if (failed === null || nowMs - failed.at > RECENT_MS) return null;
   const what = backendFails(subject, detailOf(failed).detail);
   return { backend, type: 'failing', what, since: failed.at, event: failed, isSlow };
+}
+
+/** A backend that is ejected again as soon as it has returned has never recovered, so its problem goes on. */
+function firstEjectionAt(subject: string, at: number, events: StatusInputs['events']): number {
+  const before = newestEvent(
+    events,
+    ['backend-ejected'],
+    (one) => one.subject === subject && one.at < at && detailOf(one).until > at - LASTING_MS,
+  );
+  return before === null ? at : firstEjectionAt(subject, before.at, events);
 }
 
 /** `fault`: what is known of the backend otherwise. */

@@ -28,6 +28,7 @@ it.each([
   ['a backend goes on failing after its ejection, while its probes pass', 14],
   ['two of three backends fail', 60],
   ['a backend of a cached site answers only 404', 62],
+  ['a dead backend is ejected again as soon as it has returned', 75],
   ['a backend freezes after a broken URL has failed on it', 100],
 ])('names the faults when %s, on site %i', async (_, seed) => {
   expect((await playRight(withTwoFaults(seed, false))).failing).not.toEqual([]);

@@ -97,8 +97,8 @@ export function untruthOf(claim: Claim, truth: Truth): string | null {
   const conditions: [string, (fault: InjectedFault) => boolean][] = [
     ['fault', (one) => one.fromMs <= claim.atMs],
     ['pool', (one) => (pool ?? one.pool) === one.pool],
-    // A broken URL is also the fault of a pool's only backend, which has the pool's name.
-    ['backend', (one) => !server || (one.server ?? `${one.pool}.test`) === server],
+    // A broken URL is also the fault of a pool's only backend, which has the pool's name, and of those that are probed at it.
+    ['backend', (one) => !server || (one.server ?? `${one.pool}.test`) === server || truth.failsProbes(one)],
     ['URL', (one) => !path || (one.path ?? path) === path],
     ['cause', (one) => !cause || (one.causes.includes(cause) && (status ?? one.status) === one.status)],
   ];

@@ -86,6 +86,10 @@ export class Truth {
     return this.#site.config.routes?.some(({ id, pool }) => id === name && pool === name) ? name : 'web';
   }
 
+  failsProbes({ pool, path }: InjectedFault): boolean {
+    return path !== undefined && path === this.#site.config.pools?.[pool]?.health?.path;
+  }
+
   poolOfRoute(route: string): string | undefined {
     return this.#site.config.routes?.find(({ id }) => id === route)?.pool ?? undefined;
   }

@@ -12,9 +12,7 @@ export function connect({ hostname }: { readonly hostname: string }) {
   const { readable, writable } = new IdentityTransformStream();
   const writer = writable.getWriter();
   const respond = (request: Uint8Array): void =>
-    void exchange(hostname, new TextDecoder().decode(request))
-      .then((response) => writer.write(new TextEncoder().encode(response)))
-      .catch(close);
+    void exchange(hostname, new TextDecoder().decode(request), writer).catch(close);
   const close = (): Promise<void> => writer.close().catch(() => {});
   return {
     opened: new Promise<void>((resolve, reject) => {
@@ -28,10 +26,15 @@ export function connect({ hostname }: { readonly hostname: string }) {
   };
 }
 
-async function exchange(server: string, request: string): Promise<string> {
+async function exchange(server: string, request: string, writer: WritableStreamDefaultWriter): Promise<void> {
   const [, method = '', target] = /^(\S+) (\S+)/.exec(request) ?? [];
   const cookie = /^cookie: (.*)/im.exec(request)?.[1] ?? '';
   const response = await fetch(`http://${server}${target}`, { method, headers: { cookie } });
   const lines = [...response.headers].map(([name, value]) => `${name}: ${value}\r\n`);
-  return `HTTP/1.1 ${response.status} \r\n${lines.join('')}\r\n${await response.text()}`;
+  const isStream = response.headers.get('content-type') === 'text/event-stream';
+  const text = `HTTP/1.1 ${response.status} \r\n${lines.join('')}\r\n${isStream ? '' : await response.text()}`;
+  await writer.write(new TextEncoder().encode(text));
+  if (!isStream) return;
+  for await (const event of response.body ?? []) await writer.write(event);
+  await writer.close();
 }
