@@ -7,7 +7,7 @@ import { formatDuration } from '../../core/support/text/sentences.ts';
 import { within } from '../../runtime/waiting.ts';
 import { activityOf } from '../workerd/process-table.ts';
 import type { RunningWorkerd } from '../workerd/run-workerd.ts';
-import type { ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
+import type { ListeningProcess, ServedEdge, ServedProcess } from '../workerd/serve-edge.ts';
 import { Admission } from './admission/admission.ts';
 import { ClockWatch } from './clock-watch.ts';
 import type { EventPoster } from './event-poster.ts';
@@ -78,7 +78,8 @@ export class Supervisor {
     this.#options = options;
     // In a cluster, other servers may have room. A single server's proxy would only stop sending to it.
     const isReady = () => !options.isInCluster && options.lifecycle.state !== 'stopping';
-    this.#admission = options.hasAdmission ? new Admission({ ...options, isReady }) : null;
+    const ping = ({ heartbeat }: ListeningProcess) => new Heartbeat(heartbeat).ping();
+    this.#admission = options.hasAdmission ? new Admission({ ...options, isReady, ping }) : null;
     this.#hasObjectsProcess = options.edge.processes[0]?.first.ports.length === 0;
   }
 

@@ -8,7 +8,6 @@ import type { Listener } from '../../workerd/edge-processes.ts';
 import { descriptorCount, descriptorLimit, memoryLimit, memoryOf } from '../../workerd/process-table.ts';
 import type { ListeningProcess, ServedEdge } from '../../workerd/serve-edge.ts';
 import { forEachConnection, queueLengthOf } from '../../workerd/socket-calls.ts';
-import { Heartbeat } from '../heartbeat.ts';
 import { Diversion } from './diversion.ts';
 import { type Events, RefusalReports } from './refusal-reports.ts';
 import { Refusals } from './refusals.ts';
@@ -18,6 +17,7 @@ export interface AdmissionOptions {
   readonly events: Events;
   /** What the readiness probe says while connections are refused. */
   readonly isReady: () => boolean;
+  readonly ping: (process: ListeningProcess) => Promise<unknown>;
   readonly notify: (line: string) => void;
 }
 
@@ -90,7 +90,7 @@ export class Admission {
   }
 
   #measure(): void {
-    const { edge } = this.#options;
+    const { edge, ping } = this.#options;
     this.#processes = edge.listening().map((one) => {
       const { budget, backlog } = this.#processes.find(({ pid }) => pid === one.pid) ?? {
         budget: new ConnectionBudget({
@@ -106,7 +106,7 @@ export class Admission {
       );
       const nowMs = performance.now();
       if (budget.isCrowded && one.listeners.some(isHttp) && backlog.beginPing(nowMs, budget.descriptors))
-        void new Heartbeat(one.heartbeat).ping().then(() => backlog.endPing(performance.now()));
+        void ping(one).then(() => backlog.endPing(performance.now()));
       const shortage = budget.shortage ?? (backlog.isTooLong(nowMs, budget.connections) ? 'backlog' : null);
       return { ...one, budget, backlog, shortage };
     });
