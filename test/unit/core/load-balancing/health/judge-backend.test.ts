@@ -103,6 +103,20 @@ describe('a trial', () => {
     expect(clients.join('')).toBe(expected);
   });
 
+  it('does not move a lone client for a long run at one endpoint, while others are served', () => {
+    const { attempts } = evidenceAfter(times(8, `${times(9, 'aZ+/y')}aX-/x`));
+    expect(trialOf('a', attempts, outlierSchema.parse({ intervalMs: 50 }), 1_000)).toMatchObject({
+      strict: [],
+    });
+  });
+
+  it('counts errors that were logged without their keys', () => {
+    const attempts = evidenceAfter(times(3, 'a*-')).attempts.map((one, i) =>
+      i === 0 ? { ...one, keys: null } : one,
+    );
+    expect(trialOf('a', attempts, outlierSchema.parse({}), 1_000)?.free).toHaveLength(1);
+  });
+
   it.each([{ deviation: 0 }, { maxEjectedRatio: 0 }])('is off with %j', (outlier) => {
     expect(covered(times(9, 'a*-'), 1_000, outlier)).toBe('none');
   });
@@ -134,6 +148,13 @@ it.each<Row>([
   ['only a backend that is out has served', times(6, 'A*-/x C*+/x'), 'none'],
   ['ordinary traffic has 6 errors against 6 successes', times(6, 'a*- b*+'), WORSE],
   ['the peer has served only before its errors', `${times(20, 'b*+')}${times(7, 'a*-')}`, 'none'],
+  [
+    'neither its trial nor its ordinary traffic suffices alone',
+    times(3, 'a*-') + times(3, 'B*+ B*+ A*-'),
+    WORSE,
+  ],
+  ['those successes are only redirects', times(3, 'a*-') + times(3, 'B*? B*? A*-'), 'none'],
+  ['the peer has failed once before its 6 successes', `b*- ${times(6, 'a*- b*+')}`, 'none'],
   ['it fails every other request', times(12, 'a*+ b*+ b*+ a*-'), WORSE],
   ['the peer fails every other request', times(7, 'b*- b*+ a*-'), 'none'],
   ['the errors share a path', times(7, 'b*+ a*-/x'), 'none'],
@@ -187,6 +208,21 @@ it.each<Row>([
   ['it fails 32', times(32, 'a*-'), 'eject consecutive-errors'],
   ['those are of five clients', `${times(28, 'aV-')}aW- aX- aY- aZ-`, 'eject consecutive-errors'],
   ['those are of four clients', `aU- a*+ ${times(29, 'aW-')}aX- aY- aZ-`, 'test consecutive-errors'],
+  [
+    'only another backend fails many clients',
+    `${times(31, 'aX-')}${times(5, 'c*-')}aX-`,
+    'test consecutive-errors',
+  ],
+  [
+    'the peer has failed a tenth before',
+    `b*- ${times(9, 'b*+')}${times(32, 'a*-')}`,
+    'eject consecutive-errors',
+  ],
+  [
+    'the peer has failed more',
+    `b*- ${times(8, 'b*+')}${times(32, 'a*-')}`,
+    'keep-last consecutive-errors-no-peer',
+  ],
   ['those are at five paths', `${times(28, 'a*-/v')}${times(4, 'a*-')}`, 'eject consecutive-errors'],
   ['those are at four paths', `${times(29, 'a*-/v')}${times(3, 'a*-')}`, 'test consecutive-errors'],
   ['that backend fails its retest too', times(32, 'aX-/x'), 'eject consecutive-errors', DOWN],
