@@ -135,7 +135,16 @@ function finish(
 ): Response | Promise<Response> {
   const response = PATH.finish(incoming, result, endedAt);
   PATH.record(incoming, result, response, endedAt);
+  const { state, request } = incoming;
+  if (state.client.hasGivenUp && response.status >= 500 && !request.signal.aborted) return closeUnanswered();
   return afterUpload(incoming, result, response);
+}
+
+/** For a client that has closed only its sending side, as in nginx. The runtime drops the head if the body has failed already. */
+function closeUnanswered(): Response {
+  const { readable, writable } = new IdentityTransformStream();
+  writable.abort(new Error('Response body aborted: the client has disconnected')).catch(() => {});
+  return new Response(readable, { status: 499 });
 }
 
 function noConfig({ missingBindings, snapshots }: Edge): EdgeError {

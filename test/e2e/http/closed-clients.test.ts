@@ -118,6 +118,8 @@ describe(
       await expect
         .poll(() => leaving.filter(isLeft).map(({ response }) => response.req.url), { timeout: 120_000 })
         .toEqual([]);
+      const unanswered = leaving.filter(({ response }) => !response.headersSent);
+      expect(new Set(unanswered.map(({ received }) => received()))).toEqual(new Set(['']));
       expect(staying.filter(({ socket, response }) => socket.closed || response.closed)).toEqual([]);
       expect([...held].filter(([, responses]) => responses.length > 1)).toEqual([]);
       const { events } = await product.api.events();
