@@ -71,6 +71,10 @@ it('ends although the crowd has stayed, and needs as long to begin again', () =>
   expect(play(SURGE, steady(5, 5_300, { refused: 10 }), growing(5, 5_300, 1_000))).toBe('.....xxx.......x');
 });
 
+it('ends although many were refused in it', () => {
+  expect(play(SURGE, steady(1, 5_300, { refused: 9_000 }), steady(4, 5_300))).toBe('.....xxxx..');
+});
+
 it('leaves room for the crowd that was there before, and a few more', () => {
   const after = (connections: number) =>
     play(steady(1, 1_000), growing(5, 1_000, 1_000), steady(2, connections, { refused: 200 }));

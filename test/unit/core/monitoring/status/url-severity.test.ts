@@ -103,8 +103,22 @@ it.each([
   expect(withUrlRoles([run({ url })], () => summary)[0]?.role).toBe(role);
 });
 
+it('gives each new run of a URL its own role, and keeps those of the others', () => {
+  const summary = new TrafficSummary();
+  summary.addUrlRecord('other', '/a', { workedAs: ['private-page'] });
+  summary.addUrlRecord('site', '/b', { workedAs: ['page'] });
+  summary.addFailure({ at: NOW, route: 'site', url: '/c', method: 'POST' } as RequestLine);
+  const runs = [run({ url: '/a' }), run({ url: '/b' }), run({ url: '/d', role: 'essential' }), POOL];
+  expect(withUrlRoles(runs, () => summary).map(({ role }) => role)).toEqual([
+    'minor',
+    'ordinary',
+    'essential',
+    undefined,
+  ]);
+});
+
 it('a URL that visitors depend on is down only if most of them get an error', () => {
-  const changes = [{}, { failed: 8 }, { isStale: true }, { role: 'ordinary' }] as const;
+  const changes = [{}, { failed: 10 }, { isStale: true }, { role: 'ordinary' }] as const;
   expect(changes.map((more) => isUrlDown(feed({ role: 'essential', ...more })))).toEqual([
     true,
     false,
