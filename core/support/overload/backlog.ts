@@ -4,9 +4,9 @@
 // A steady crowd causes the same delay as a surge, and a burst passes by itself. Only a surge keeps adding connections.
 // So refusals last only while it does, and leave the process as many connections as it had before.
 
-/** A surge begins with a ping this late, if connections are added in so many intervals in a row. */
+/** A surge begins with a ping this late, if connections are then added in every interval for this long. */
 const LATE_MS = 500;
-const INTERVALS_MIN = 5;
+const GROWTH_MS = 5_000;
 const INTERVAL_MS = 1_000;
 const ADDED_MIN = { ratio: 0.05, connections: 64 };
 /** It ends when too few have been added for this long. */
@@ -26,7 +26,8 @@ export interface Demand {
 export class Backlog {
   #ping = { sentAt: Number.NEGATIVE_INFINITY, isPending: false, lastMs: 0, descriptors: 0 };
   #before: Demand | null = null;
-  #intervals = 0;
+  /** The end of the last interval that did not count. */
+  #calmAt = 0;
   #connectionsMax = 0;
   #surgeUntil = Number.NEGATIVE_INFINITY;
 
@@ -51,12 +52,12 @@ export class Backlog {
     this.#before = demand;
     const added = Math.max(0, connections - before.connections) + refused - before.refused;
     const addedMin = Math.max(ADDED_MIN.connections, ADDED_MIN.ratio * connections);
-    const lateMs = this.#intervals === 0 ? LATE_MS : TOLERATED_MS;
+    const lateMs = this.#calmAt === before.nowMs ? LATE_MS : TOLERATED_MS;
     // The accept queue of a paused process grows too, but its descriptors stay as they are.
     const isBehind = this.#delayMs(nowMs) >= lateMs && descriptors !== before.descriptors;
     if (added >= addedMin && (isBehind || this.isInSurge(nowMs))) {
-      if (++this.#intervals >= INTERVALS_MIN) this.#surgeUntil = nowMs + SURGE_MS;
-    } else if (!this.isInSurge(nowMs)) [this.#intervals, this.#connectionsMax] = [0, connections + addedMin];
+      if (nowMs - this.#calmAt >= GROWTH_MS) this.#surgeUntil = nowMs + SURGE_MS;
+    } else if (!this.isInSurge(nowMs)) [this.#calmAt, this.#connectionsMax] = [nowMs, connections + addedMin];
   }
 
   isInSurge(nowMs: number): boolean {
