@@ -66,8 +66,8 @@ export function finishStep(step: Step): Effect[] {
     state.storedMaintenance = state.maintenance;
     writes.push({ type: 'upkeep', upkeep: state.maintenance });
   }
-  if (step.votes && writes.length === 0) writes.push({ type: 'touch' });
-  if (writes.length > 0) persistTimeOffset(step);
+  if (step.votes && limits.mayBeReplaced && writes.length === 0) writes.push({ type: 'touch' });
+  if (writes.length > 0 || step.votes) persistTimeOffset(step);
   trimTail(state);
   if (needsAlarm) armAlarm(step);
   else dropAlarm(step);

@@ -32,7 +32,8 @@ import { NewestVersions } from './reporting/newest-versions.ts';
 import { CapacityReporter, recordReplicaEvent } from './reporting/reports.ts';
 import { countedSql, WorkCount } from './reporting/work-count.ts';
 
-export type ReplicaEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'> & DiskEnv;
+export type ReplicaEnv = EnvWith<'DIRECTORY' | 'SHARD_REPLICA' | 'TELEMETRY'> &
+  DiskEnv & { readonly ROUNDEL_CLUSTER_STATUS?: unknown };
 
 export interface ReplicaHostParts {
   readonly ctx: DurableObjectState;
@@ -139,25 +140,30 @@ export class ReplicaHost {
     this.#isOnlyReplica = replicas.length === 1;
     const peers = new PeerCalls(this.#parts.env.SHARD_REPLICA, head.identity.shard, replicas, this.work);
     this.storage.resume();
-    const disk = this.#parts.env.ROUNDEL_DISK;
-    const replica = new RunningReplica(this.store, {
-      disk: typeof disk?.fetch === 'function' ? new DiskAllowance(disk, `${this.#parts.ctx.id}`) : undefined,
-      now: () => Date.now(),
-      nonce: crypto.randomUUID(),
-      isWatched: this.watchers.isWatched,
-      onStep: (state) => {
-        this.watchers.check(state);
-        this.fillWaiters.settle(state);
-        this.#capacityReporter.check(state);
-        this.#evictions.collect(state);
-        this.admission.check(state);
+    const { ROUNDEL_DISK: disk, ROUNDEL_CLUSTER_STATUS: cluster } = this.#parts.env;
+    const isSelfHosted = typeof disk?.fetch === 'function';
+    const replica = new RunningReplica(
+      this.store,
+      {
+        disk: isSelfHosted ? new DiskAllowance(disk, `${this.#parts.ctx.id}`) : undefined,
+        now: () => Date.now(),
+        nonce: crypto.randomUUID(),
+        isWatched: this.watchers.isWatched,
+        onStep: (state) => {
+          this.watchers.check(state);
+          this.fillWaiters.settle(state);
+          this.#capacityReporter.check(state);
+          this.#evictions.collect(state);
+          this.admission.check(state);
+        },
+        storage: this.storage,
+        deliver: async (message) => verifyChunkHash(await peers.deliver(message)),
+        report: this.#report,
+        onStorageLost: () => this.#onStorageLost(),
+        fail: (error) => this.#onFailure(head.identity, String(error)),
       },
-      storage: this.storage,
-      deliver: async (message) => verifyChunkHash(await peers.deliver(message)),
-      report: this.#report,
-      onStorageLost: () => this.#onStorageLost(),
-      fail: (error) => this.#onFailure(head.identity, String(error)),
-    });
+      { mayBeReplaced: !isSelfHosted || cluster !== undefined },
+    );
     this.#running = { type: 'ready', replica, peers };
     this.#memory.attach(replica);
     return this.#running;

@@ -31,6 +31,8 @@ export const DEFAULT_LIMITS = {
   /** Self-hosted: the size to which the disk lets the database grow, and whether it is near that (disk-limit.ts). */
   diskBytesMax: Infinity,
   isDiskShort: false,
+  /** False where one process runs all objects: no second instance can exist, so a vote needs no write (finish-step.ts). */
+  mayBeReplaced: true,
   /** Most rows of one key. The primary logs it with each fill (primary/variant-limit.ts). */
   variantsMax: 64,
   /** How many changed keys and scopes a replica remembers for edges (copies). One purge may name 4,000, before rewrites. */

@@ -19,7 +19,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   {
     name: 'vote without a durable touch',
     file: `${R}finish-step.ts`,
-    find: "if (step.votes && writes.length === 0) writes.push({ type: 'touch' });",
+    find: "if (step.votes && limits.mayBeReplaced && writes.length === 0) writes.push({ type: 'touch' });",
     replace: '',
   },
   {
