@@ -3,7 +3,6 @@
 
 import { isControlPlane } from '../core/http/url/control-prefix.ts';
 import { isDedicatedHost } from '../core/http/url/dashboard-origin.ts';
-import { endingWithDrain } from '../runtime/drain.ts';
 import { withLingeringClose } from '../runtime/linger.ts';
 import { processLag } from '../runtime/process-lag.ts';
 import { handleRequest } from './data-plane/handle-request.ts';
@@ -28,9 +27,9 @@ export function serve(request: Request, edge: Edge, context: ExecutionContext): 
   if (isDedicatedHost(url, edge.env) && isValidHost(request.headers.get('host')))
     return control(request, edge, context);
   const response = handleRequest(request, edge, context);
-  // Only a process under the supervisor is drained, and a synchronous response is a memory hit, which never streams.
+  // Only a process under the supervisor is drained, and a synchronous response is a memory hit, which is never held.
   if (!(response instanceof Promise && isSupervised)) return response;
-  return response.then((resolved) => responseHold.pass(endingWithDrain(resolved, request), method));
+  return response.then((resolved) => responseHold.pass(resolved, method));
 }
 
 async function purge(request: Request, edge: Edge, context: ExecutionContext): Promise<Response> {

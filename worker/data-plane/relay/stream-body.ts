@@ -58,7 +58,8 @@ export function streamBody(
   };
   const client = recipientOf(ctx, origin, idleLimitMs(timeouts));
   const isPiped = isUntimed && response.body === response.pipeable && !isBodyComplete(response, origin.first);
-  return isPiped ? pipeBody(options, client) : relayBody(options, client);
+  // A drain must be able to write into an event stream.
+  return isPiped && client.eventStream === undefined ? pipeBody(options, client) : relayBody(options, client);
 }
 
 /**

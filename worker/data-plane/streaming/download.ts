@@ -4,6 +4,7 @@ import { StreamStalled } from '../../../runtime/read-stream.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import { ClientWriter, type IsBlockingOthers } from '../../../runtime/write-stream.ts';
 import type { BodySource } from './body-source.ts';
+import { type EventStream, EventStreamDrain } from './drain-event-stream.ts';
 
 export const WRITE_BYTES_MAX = 131_072;
 /**
@@ -21,6 +22,8 @@ export interface Client {
   readonly signal: AbortSignal;
   /** Reports a disconnect for which the signal does not abort. Returns the function that ends the watch. */
   watchClose(listener: () => void): () => void;
+  /** Set for an event stream of a process that may be drained. */
+  readonly eventStream?: EventStream | undefined;
   /** From the pool's timeouts. */
   readonly idleMs: number;
   /** Called when the response begins or ceases to wait for the client. */
@@ -38,6 +41,7 @@ export class Download {
   readonly #writer: WritableStreamDefaultWriter<Uint8Array>;
   readonly #client: ClientWriter;
   readonly #recipient: Client;
+  readonly #drain: EventStreamDrain | undefined;
   #isBroken = false;
   #onBreak = (): void => {};
 
@@ -48,6 +52,14 @@ export class Download {
     this.#writer = pipe.writable.getWriter();
     this.#client = new ClientWriter(this.#writer, client.idleMs);
     const leave = () => this.abort('the client has disconnected');
+    const eventStream = lengthBytes === null ? client.eventStream : undefined;
+    const end = () => {
+      this.#break();
+      this.#writer.close().catch(() => {});
+    };
+    this.#drain =
+      eventStream &&
+      new EventStreamDrain(eventStream, (bytes) => void this.#writer.write(bytes).catch(leave), end);
     // Runs also while no write is under way.
     this.#writer.closed.catch(leave).then(client.watchClose(leave));
     if (client.signal.aborted) leave();
@@ -66,9 +78,11 @@ export class Download {
   /** Resolves when the client has taken the bytes, or the download is broken. */
   async write(bytes: Uint8Array, isBlockingOthers?: IsBlockingOthers, step = WRITE_BYTES_MAX): Promise<void> {
     this.#recipient.onPaused(true);
+    this.#drain?.beginWrite(bytes);
     for (let at = 0; at < bytes.byteLength && !this.#isBroken; at += step) {
       await this.#client.write(bytes.subarray(at, at + step), isBlockingOthers).catch(this.#fail);
     }
+    this.#drain?.endWrite();
     this.#recipient.onPaused(false);
   }
 
@@ -92,6 +106,7 @@ export class Download {
   }
 
   async close(): Promise<void> {
+    this.#drain?.stop();
     if (!this.#isBroken) await this.#client.close().catch(this.#fail);
   }
 
@@ -112,6 +127,7 @@ export class Download {
 
   #break(): void {
     this.#isBroken = true;
+    this.#drain?.stop();
     this.#onBreak();
   }
 
