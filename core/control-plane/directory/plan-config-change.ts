@@ -154,9 +154,10 @@ export function planConfigChange(
     };
   }
   const isUnchanged = jsonEquals(current.config, document);
-  const newWarnings = isUnchanged
-    ? []
-    : without(warnings, warningsAbout({ config: before, document: current.config }, env));
+  const newWarnings =
+    isUnchanged || warnings.length === 0
+      ? []
+      : without(warnings, warningsAbout({ config: before, document: current.config }, env));
   const hasNewCountMax = document.shards?.countMax !== current.config.shards?.countMax;
   return {
     type: 'accepted',
