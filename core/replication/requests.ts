@@ -11,20 +11,21 @@ import { knownWrite } from './primary/known-writes.ts';
 import { evictForDisk } from './primary/maintenance.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
+import { standingPurgeFor, watchPurge } from './primary/standing-purges.ts';
 import { isPaused, pauseWrites } from './primary/write-throttle.ts';
 import {
   admitFill,
   confirmLease,
   grantLease,
+  issueToken,
   recordFailedFetch,
   recordResponse,
   releaseLease,
   renewLease,
-  tokenOf,
 } from './reads/leases.ts';
 import { cededRefusal } from './reads/moved.ts';
 import { handlePage } from './reads/pages.ts';
-import { handleRead, notPrimary } from './reads/reads.ts';
+import { awaitRound, handleRead, notPrimary } from './reads/reads.ts';
 import { survivingState } from './reads/survivor.ts';
 import { handleWalk } from './reads/walk.ts';
 import { chunksOf, holdsChunk, storeChunk } from './state/body-chunks.ts';
@@ -123,7 +124,7 @@ function handleClient(
         request.type === 'token'
           ? (confirmLease(step, primary, request.key, request.terms ?? {}) ?? {
               type: 'granted',
-              token: tokenOf(state, nowMs),
+              token: issueToken(step, primary, request.key),
             })
           : grantLease(step, primary, request.key, request.asker, request.terms);
       const bookmark = appliedPosition(state);
@@ -219,6 +220,20 @@ function handleCommand(
     pending.clients.push(id);
     return;
   }
+  const standing = standingPurgeFor(primary, item);
+  if (standing !== null) {
+    const { key, position: purgedAt } = standing;
+    awaitRound(step, primary, {
+      id,
+      key,
+      purgedAt,
+      lease: 'none',
+      requester: null,
+      seenT: undefined,
+      span: undefined,
+    });
+    return;
+  }
   // Spares the log what would be refused when it is applied.
   const beginsWrite = isForClients(command) || command.type === 'prepare';
   const isRefused = isRejectedAsMoved(step, command) || (beginsWrite && isPaused(step, primary));
@@ -250,7 +265,9 @@ function handleCommand(
   if (command.type === 'fill' && !admitFill(step, primary, command)) item.command = asRefused(command);
   if (command.type === 'fill' && primary.lackingDiskBytes > 0)
     item.command = { ...asRefused(command), value: NO_VALUE };
-  enqueue(primary, { item, bytes, clients: [id] });
+  const queued = { item, bytes, clients: [id] };
+  watchPurge(primary, queued);
+  enqueue(primary, queued);
 }
 
 /** Where the command lacks space; null if it fits. Starts the evictions that would make room on the disk. */

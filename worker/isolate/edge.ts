@@ -6,6 +6,7 @@ import type { Grace } from '../../core/cache/memory/grace.ts';
 import type { MemoryTier } from '../../core/cache/memory/memory-tier.ts';
 import type { OutageGrace } from '../../core/cache/memory/outage-grace.ts';
 import type { RefreshAheadSchedule } from '../../core/cache/memory/refresh-ahead.ts';
+import type { AnnouncedPurges } from '../../core/cache/purging/announced-purges.ts';
 import type { SliceState } from '../../core/cache/slices/slice-state.ts';
 import type { SpeculativeLookupLimiter } from '../../core/cache/speculative-lookup-limiter.ts';
 import type { PendingInvalidations } from '../../core/control-plane/purging/pending-invalidations.ts';
@@ -70,6 +71,7 @@ export interface Edge {
   readonly renewals: Heartbeats;
   /** Lets attempts say that they still wait for their backend. */
   readonly backlogReports: Heartbeats;
+  readonly announcedPurges: AnnouncedPurges;
   readonly invalidations: PendingInvalidations;
   readonly platformCache: PlatformCache;
   readonly sealed: Pick<SealedCache, 'isAvailable' | 'read' | 'write'>;

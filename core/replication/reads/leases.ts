@@ -64,7 +64,7 @@ export function grantLease(
     stuck.origin?.budget.tryAcquire(nowMs);
     stuck.hasTwin = true;
   }
-  const newest = tokenOf(state, nowMs);
+  const newest = issueToken(step, primary, key);
   const isBeside = ofKey !== undefined && held.length > 0 && !isNewer(newestPurge, ofKey.latest);
   const token = isBeside ? tokenBeside(ofKey.latest, newest) : newest;
   const failed = primary.failedFetches.get(key);
@@ -209,7 +209,8 @@ function tokenBeside(latest: FillToken, newest: FillToken): FillToken {
  * A token as new as everything logged so far. Every later change of the key refuses the fetch that begins now. `t` is not
  * below any logged time, so the age of a fill is never negative while clocks behave. O(1).
  */
-export function tokenOf(state: ReplicaState, nowMs: number): FillToken {
+export function issueToken({ state, nowMs }: Step, primary: PrimaryState, key: string): FillToken {
+  primary.standingPurges.delete(key);
   return {
     groupId: state.identity.groupId,
     view: state.view,

@@ -5,13 +5,13 @@
 // their time are limited. All levels but `any` also wait, at the primary, while a prepared transaction (an intent)
 // locks their key.
 
-import { boundMsOf } from '../apply/apply-bound.ts';
+import { boundMaxMsOf, boundMsOf } from '../apply/apply-bound.ts';
 import { markChunksInUse } from '../state/body-chunks.ts';
 import type { ClientReply, ClientRequest, LeaseMode, LiveRow, ReadSpan } from '../state/client-requests.ts';
 import { expediteQueuedFill } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
-import { appliedPosition } from '../state/log-position.ts';
+import { appliedPosition, type LogPosition } from '../state/log-position.ts';
 import { readRows } from '../state/overlay.ts';
 import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
@@ -52,24 +52,23 @@ export function handleRead(step: Step, id: number, request: Read, mayWait = true
     reply(step, id, { type: 'not-ready', reason: 'behind' });
   } else if (primary === null || isMajorityLost(state)) {
     if (!mayWait || primary !== null || !awaitSession(step, id, request)) reply(step, id, notPrimary(step));
-  } else if (primary.waitingReads.length < state.limits.queueMax) {
-    const round = nextRound(primary);
-    const arrivedOp = state.log.last.op;
-    primary.waitingReads.push({
-      id,
-      key,
-      lease,
-      requester,
-      terms,
-      seenT,
-      since: step.nowMs,
-      round,
-      span,
-      arrivedOp,
-    });
   } else {
-    reply(step, id, { type: 'not-ready', reason: 'recovering' });
+    awaitRound(step, primary, { id, key, lease, requester, terms, seenT, span });
   }
+}
+
+export function awaitRound(
+  step: Step,
+  primary: PrimaryState,
+  read: Omit<WaitingRead, 'since' | 'round' | 'arrivedOp'>,
+): void {
+  const { state, nowMs } = step;
+  if (primary.waitingReads.length >= state.limits.queueMax) {
+    reply(step, read.id, { type: 'not-ready', reason: 'recovering' });
+    return;
+  }
+  const round = nextRound(primary);
+  primary.waitingReads.push({ ...read, since: nowMs, round, arrivedOp: state.log.last.op });
 }
 
 /** Called at the end of every step. */
@@ -101,11 +100,26 @@ export function serveConfirmedReads(step: Step, primary: PrimaryState, round: nu
   const later = waitingReads.findIndex((read) => read.round > round);
   const confirmed = waitingReads.splice(0, later < 0 ? waitingReads.length : later);
   for (const read of confirmed) {
-    if (!readMeetsIntent(step, read.key, read.span, read.arrivedOp))
+    if (read.purgedAt !== undefined) reply(step, read.id, repeatedPurge(step, read.key, read.purgedAt));
+    else if (!readMeetsIntent(step, read.key, read.span, read.arrivedOp))
       replyWithRows(step, read, liveRows(step, read.key));
     else if (primary.heldReads.length < step.state.limits.queueMax) primary.heldReads.push(read);
     else reply(step, read.id, LOCKED);
   }
+}
+
+function repeatedPurge(step: Step, key: string, bookmark: LogPosition): ClientReply {
+  const limitMs = boundMaxMsOf(step.state);
+  return (
+    movedRefusal(step) ??
+    cededRefusal(step, key) ?? {
+      type: 'result',
+      result: { type: 'purged' },
+      bookmark,
+      limitMs,
+      isRepeat: true,
+    }
+  );
 }
 
 /**

@@ -6,6 +6,7 @@ import type { LeaseMode, LeaseTerms, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_TTL_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
+import type { LogPosition } from './log-position.ts';
 import type { DiscardPass } from './maintenance-record.ts';
 import type { Clock, Echo, HashMark } from './messages.ts';
 import type { InvalidationSpan } from './store.ts';
@@ -39,6 +40,8 @@ export interface WaitingRead {
   readonly span: ReadSpan | undefined;
   /** The log's end when it arrived. */
   readonly arrivedOp: number;
+  /** Set if it is no read, but repeats the purge at this position (primary/standing-purges.ts). */
+  readonly purgedAt?: LogPosition;
 }
 
 export interface KeyLeases {
@@ -214,6 +217,8 @@ export interface PrimaryState {
   readonly failedFetches: Map<string, FailedFetch>;
   /** By the hash of a key, and of a key and variant; oldest first. */
   readonly lastFills: Map<number, LastFill>;
+  /** By key: a purge that is on its way, or else its position (primary/standing-purges.ts). */
+  readonly standingPurges: Map<string, { readonly pending?: PendingItem; readonly position?: LogPosition }>;
   /** By pool. */
   readonly origins: Map<string, OriginProgress>;
   /** The newest purge of more than one URL, which may concern any lease with an older token. */
@@ -322,6 +327,7 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     leases: new Map(),
     failedFetches: new Map(),
     lastFills: new Map(),
+    standingPurges: new Map(),
     origins: new Map(),
     newestPurge: { view: 0, op: 0 },
     announced: 0,

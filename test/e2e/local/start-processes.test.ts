@@ -152,6 +152,14 @@ describe(
       text = 'changed';
       expect((await fetch(`${at.url}/page`, { method: 'POST', body: 'x' })).status).toBe(200);
       expect(await pages()).toEqual(['changed']);
+      // A write that follows another is neither logged nor announced, but the next one after a read is.
+      for (const round of [1, 2]) {
+        for (let i = 0; i < 20; i++) {
+          text = `round ${round}, write ${i}`;
+          await (await fetch(`${at.url}/page`, { method: 'POST', headers: { Connection: 'close' } })).text();
+        }
+        expect(await pages()).toEqual([text]);
+      }
       text = 'purged';
       expect((await admin('purge', 'POST', { urls: [`${at.url}/page`] })).status).toBe(200);
       expect(await pages()).toEqual(['purged']);

@@ -116,7 +116,8 @@ function checkWrite(write: ObservedWrite, applied: AppliedCommand | undefined): 
     'I6',
     () => `${reqId} was refused, but is in the committed log`,
   );
-  if (result === null || bookmark === null) return;
+  // What a repeated purge promises is checked by the versions that readers get.
+  if (result === null || bookmark === null || write.isRepeatedPurge) return;
   must(applied !== undefined, 'I2', () => `${reqId} was acknowledged, but is not in the committed log`);
   must(applied.op <= bookmark.op, 'I7', () => `the bookmark of ${reqId} does not cover it`);
   const { expected } = applied;
@@ -149,9 +150,9 @@ function checkRealTime(
   shard: number,
 ): void {
   const points: { at: number; invoked: boolean; op: number; what: string }[] = [];
-  for (const { reqId, invokedAt, repliedAt } of history.writes) {
+  for (const { reqId, invokedAt, repliedAt, isRepeatedPurge } of history.writes) {
     const op = applied.get(reqId)?.op;
-    if (op === undefined) continue;
+    if (op === undefined || isRepeatedPurge) continue;
     points.push({ at: invokedAt, invoked: true, op, what: reqId });
     if (repliedAt !== null) points.push({ at: repliedAt, invoked: false, op, what: reqId });
   }

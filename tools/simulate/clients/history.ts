@@ -18,6 +18,8 @@ export interface ObservedWrite {
   bookmark: Viewstamp | null;
   /** Every try was refused before anything could be done. */
   isRefused: boolean;
+  /** The reply names an earlier purge of the URL, so this one need not be in the log. */
+  isRepeatedPurge?: boolean;
 }
 
 export interface ObservedRead {

@@ -185,15 +185,23 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     };
   };
 
-  /** A change made through an edge purges the URL in its group, without the coordinator. */
-  const invalidate = (session: Session, done: () => void): void => {
-    const key = pickKey(chance, URLS, HOT_URLS);
+  /** A change made through an edge purges the URL in its group, without the coordinator. An API gets one after another. */
+  const invalidate = (
+    session: Session,
+    workload: Workload,
+    done: () => void,
+    key = pickKey(chance, URLS, HOT_URLS),
+  ): void => {
     const selector = { type: 'url', key } as const;
     const soft = chance.hits(0.3);
     const announce = change(session, soft, (one) => one === key);
     session.write({ type: 'purge', selector, soft }, ({ result, repliedAt }) => {
       if (result?.type === 'purged' && repliedAt !== null) announce(repliedAt, false);
-      done();
+      if (chance.hits(0.5))
+        workload.later(chance.pick([0, 50, 1_000]) * chance.next(), () =>
+          invalidate(session, workload, done, key),
+        );
+      else done();
     });
   };
 
@@ -260,7 +268,7 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     }
     const drawn = chance.next();
     if (drawn < 0.8) requestUrl(session, workload, done);
-    else if (drawn < 0.86) invalidate(session, done);
+    else if (drawn < 0.86) invalidate(session, workload, done);
     else if (drawn < 0.96) publish(session, done);
     else post(session, workload, done);
   };

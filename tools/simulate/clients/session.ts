@@ -284,7 +284,10 @@ export class Session {
           const reply = outcome.replies[i];
           if (reply?.type !== 'result') throw new Error(`A command got the reply "${reply?.type}"`);
           const { result, bookmark } = reply;
-          Object.assign(observed, { isRefused: false, repliedAt, result, bookmark });
+          const { command } = observed;
+          const isRepeatedPurge =
+            reply.isRepeat && command.type === 'purge' && command.selector.type === 'url' && !command.soft;
+          Object.assign(observed, { isRefused: false, repliedAt, result, bookmark, isRepeatedPurge });
           this.trace(
             () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,
           );

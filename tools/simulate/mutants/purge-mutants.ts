@@ -3,6 +3,31 @@ import type { Mutant } from './mutant.ts';
 
 export const PURGE_MUTANTS: readonly Mutant[] = [
   {
+    name: 'a purge stands although a fetch has begun since',
+    file: 'core/replication/reads/leases.ts',
+    find: 'primary.standingPurges.delete(key);',
+    replace: '',
+  },
+  {
+    name: 'a purge stands although a fetch began while it was committed',
+    file: 'core/replication/primary/standing-purges.ts',
+    find: ' || standingPurges.get(key)?.pending !== pending',
+    replace: '',
+  },
+  {
+    name: 'a deposed primary confirms a repeated purge',
+    file: 'core/replication/requests.ts',
+    find: 'const { key, position: purgedAt } = standing;',
+    replace:
+      "const { key, position: purgedAt } = standing;\n    return reply(step, id, { type: 'result', result: { type: 'purged' }, bookmark: purgedAt, limitMs: 0, isRepeat: true });",
+  },
+  {
+    name: 'a soft purge stands for a hard one',
+    file: 'core/replication/primary/standing-purges.ts',
+    find: ' || command.soft === true',
+    replace: '',
+  },
+  {
     name: 'purge acknowledged after a partial fan-out',
     file: 'core/control-plane/purging/purge-tracker.ts',
     find: 'if (missingIn(this.#targets).length > 0) return false;',

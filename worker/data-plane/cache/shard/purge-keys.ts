@@ -10,7 +10,7 @@ import {
 import { marksOfScopes } from '../../../../core/control-plane/purging/plan-purge.ts';
 import { sleep, within } from '../../../../runtime/waiting.ts';
 import type { Edge } from '../../../isolate/edge.ts';
-import { evictInAllProcesses, type PeerPurge } from '../../../processes/peer-purge.ts';
+import { evictInAllProcesses, evictWrittenUrl, type PeerPurge } from '../../../processes/peer-purge.ts';
 import type { WriteOutcome } from '../../../shards/send-command.ts';
 import type { ShardFailure } from '../../../shards/shard-call.ts';
 import type { RequestContext } from '../../request/request-context.ts';
@@ -34,7 +34,7 @@ export async function purgeKeys(
     const command = { type: 'purge', selector: { type: 'url', key } } as const;
     const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result') unconfirmed.delete(key);
-    await evictInAllProcesses(edge, { keys: [key], ...positionOf(ctx, outcome) });
+    await evictWrittenUrl(edge, key, positionOf(ctx, outcome));
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.
