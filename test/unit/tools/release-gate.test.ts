@@ -65,7 +65,7 @@ it('checks each of its labs, and leaves out one that measures only speed', () =>
   const labs = steps.filter(({ name }) => name.startsWith('lab:'));
   expect(labs.filter(({ command }) => !command.includes('--check'))).toEqual([]);
   const has = (lab: string) => labs.some(({ name }) => name === `lab:${lab}`);
-  expect(['incidents', 'torture', 'live'].map(has)).toEqual([true, true, false]);
+  expect(['features', 'incidents', 'torture', 'live'].map(has)).toEqual([true, true, true, false]);
 });
 
 it('repeats only an edited test', () => {

@@ -135,7 +135,7 @@ function tableLines(report: ChooseReport): string[] {
 }
 
 /** By how much the simulated p99 is above the live one, as a fraction of that. */
-export const deviationOf = ({ simulated, live }: LiveCell): number | null =>
+const deviationOf = ({ simulated, live }: LiveCell): number | null =>
   simulated.p99Ms === null || live.p99Ms === null ? null : simulated.p99Ms / live.p99Ms - 1;
 
 function liveLines(

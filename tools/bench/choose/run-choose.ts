@@ -176,7 +176,7 @@ export function configOf(name: string, pool: PoolDocument): Config {
   return checkedConfig(Buffer.from(JSON.stringify(document)), name).config;
 }
 
-export async function compareOn(
+async function compareOn(
   config: Config,
   name: string,
   flags: ChooseFlags,

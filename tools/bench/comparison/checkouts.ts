@@ -10,8 +10,8 @@ import { repository } from '../../../local/support/repository.ts';
 import { inTurn, type Scenario } from '../harness/compare.ts';
 import type { EdgeProcess } from '../harness/edge-process.ts';
 import { hits, KEYS, MAIN_PATHS, NO_MEMORY_TIER, sampleSite } from '../harness/sample-site.ts';
+import { emptyWorker } from '../harness/start/empty-worker.ts';
 import { measureStart } from '../harness/start/measure-start.ts';
-import { referenceWorkers } from '../harness/start/reference-workers.ts';
 import { startWork } from '../harness/start/start-work.ts';
 import type { Testbed } from '../harness/testbed.ts';
 import type { RequestSpec } from '../load/request-spec.ts';
@@ -87,15 +87,15 @@ async function bundleOf(checkout: string): Promise<Bundle> {
 async function compareStarts(bed: Testbed, count: number, other: Bundle, own: Bundle): Promise<NumberRow[]> {
   const callsOf = ({ folder, modules }: Bundle) => startWork(join(folder, modules[0] ?? '')).calls;
   const calls = row('start-up: functions called', callsOf(own) / callsOf(other), '×');
-  const workers = { empty: referenceWorkers().empty, other, own };
+  const workers = { empty: emptyWorker(), other, own };
   const rounds = [];
   for (let round = 0; round < count; round++) {
     bed.progress(`start ${round + 1} of ${count}`);
     const ms = { empty: 0, other: 0, own: 0 };
     for (const name of inTurn(['empty', 'other', 'own'] as const, round)) {
-      const start = await measureStart(workers[name]);
-      if (start === null) return [calls];
-      ms[name] = start.startMs;
+      const startMs = await measureStart(workers[name]);
+      if (startMs === null) return [calls];
+      ms[name] = startMs;
     }
     rounds.push({ other: ms.other - ms.empty, own: ms.own - ms.empty });
   }

@@ -38,9 +38,6 @@ export interface ComparisonReport extends LabReport<string> {
   readonly workloads: readonly Pick<Measured, 'name' | 'summaries'>[];
 }
 
-/** The `fields` of a preset with one scenario. */
-export const asContenders = ([only]: readonly Measured[]) => ({ contenders: only?.summaries });
-
 export function runPreset(preset: Preset, options: LabOptions): Promise<ComparisonReport> {
   const { base } = preset;
   const plan = preset.plan[options.quick ? 'quick' : 'whole'];

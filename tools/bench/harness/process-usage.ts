@@ -19,6 +19,17 @@ export function cpuMicros(pid: number): number | null {
   }
 }
 
+/** The CPU time in microseconds of this process's children that have ended, in steps of 10 ms. */
+export function endedChildrenCpuMicros(): number {
+  // proc(5): the name in brackets is field 2; cutime and cstime are fields 16 and 17.
+  const [user = 0, system = 0] = readProc('self/stat')
+    .replace(/^.*\) /s, '')
+    .split(' ')
+    .slice(13)
+    .map(Number);
+  return (user + system) * 10_000;
+}
+
 function childrenOf(pid: number, thread: string): number[] {
   const text = readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').trim();
   return text === '' ? [] : text.split(' ').map(Number);

@@ -1,7 +1,8 @@
 // The columns of the incidents lab: Roundel as `start --origin`, the guide's example and its recipe for a fast failover
 // configure it, and the peers.
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
-import { startEdgeProcess } from '../harness/edge-process.ts';
+import type { ApiClient } from '../../../worker/api/client.ts';
+import { type EdgeProcess, startEdgeProcess } from '../harness/edge-process.ts';
 import { type Skipped, startNeighbour } from '../harness/neighbours/neighbour.ts';
 import { pause } from '../support/until.ts';
 import type { AppServer } from './app-server.ts';
@@ -13,6 +14,8 @@ export interface Balancer {
   /** A URL that it answers without a backend. */
   readonly pingUrl: string;
   readonly version?: string;
+  /** Only Roundel has one. */
+  readonly api?: ApiClient;
   stop(): Promise<void>;
 }
 
@@ -88,8 +91,9 @@ const processOptions = (checkout: string) => ({
   env: { ROUNDEL_AFFINITY_SECRET: 'the-affinity-secret-of-the-incidents-lab' },
 });
 
-const balancerOf = ({ url, stop }: Omit<Balancer, 'pingUrl'>): Balancer => ({
+const balancerOf = ({ url, api, stop }: EdgeProcess): Balancer => ({
   url,
+  api,
   stop,
   pingUrl: `${url}/_roundel/ready`,
 });

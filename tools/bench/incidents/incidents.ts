@@ -1,8 +1,11 @@
 // The incidents: what happens to which site, and what Roundel must achieve beyond matching the best peer.
+import type { ApiClient } from '../../../worker/api/client.ts';
 import { pause } from '../support/until.ts';
 import type { AppServer } from './app-server.ts';
+import { changeWeights } from './change-weights.ts';
 import type { Behavior } from './node-app.ts';
 import type { Site, SitePlan } from './site.ts';
+import type { Totals } from './totals.ts';
 import type { Habits } from './visitors.ts';
 
 export interface Stage extends Site {
@@ -14,6 +17,8 @@ export interface Stage extends Site {
   loadScripts(visitor: string): Promise<unknown>;
   /** The same for one page. */
   loadPage(visitor: string, path: string): Promise<unknown>;
+  /** Acts as the operator of each Roundel, and adds the result to its totals. */
+  operate(act: (url: string, api: ApiClient) => Promise<Partial<Totals>>): Promise<unknown>;
 }
 
 export interface Incident extends SitePlan, Habits {
@@ -169,6 +174,13 @@ export const INCIDENTS: readonly Incident[] = [
     summary: 'the balancer starts while 1 of 3 is down',
     isCold: true,
     play: () => pause(8_000),
+  },
+  {
+    name: 'weights',
+    summary: "1 of 3 is down, and Roundel's weights change ten times while two responses stream",
+    isCold: true,
+    goal: 'no harm',
+    play: ({ operate }) => operate(changeWeights),
   },
   {
     name: 'fallback-blip',

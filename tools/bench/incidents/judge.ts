@@ -67,6 +67,14 @@ export function incidentNumbers(runs: readonly Run[]): NumberRow[] {
       own.flatMap(({ movedSessions }) => movedSessions ?? []),
     ).map(invariant),
     ...none(
+      'streams broken by a change of weights',
+      own.flatMap(({ brokenStreams }) => brokenStreams ?? []),
+    ).map(invariant),
+    ...none(
+      'health statuses lost in a change of weights',
+      own.flatMap(({ lostStatuses }) => lostStatuses ?? []),
+    ).map(invariant),
+    ...none(
       'POSTs that arrived twice',
       [...own, ...ownTuned].map(({ repeatedPosts }) => repeatedPosts),
     ).map(invariant),

@@ -1,6 +1,6 @@
 // The Node application of the incidents lab. It prints the id of each visit that arrives, takes its behavior over IPC,
 // and shuts down gracefully on SIGTERM.
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 
 /** Without any field, the application is healthy. */
 export interface Behavior {
@@ -19,7 +19,19 @@ export interface Behavior {
 const [name = '', port, program] = process.argv.slice(2);
 let behavior: Behavior = {};
 
+/** Sends events for that long, and then a last one. */
+function stream(response: ServerResponse, type: string, forMs: number): void {
+  response.writeHead(200, { 'Content-Type': type, 'Cache-Control': 'no-store' });
+  const timer = setInterval(() => response.write('data: more\n\n'), 50);
+  setTimeout(() => {
+    clearInterval(timer);
+    response.end('data: end\n\n');
+  }, forMs);
+}
+
 const server = createServer((request, response) => {
+  const { accept = '', 'x-stream-ms': streamMs } = request.headers;
+  if (streamMs) return stream(response, accept, Number(streamMs));
   const { 'x-visit': visit, 'user-agent': agent } = request.headers;
   if (visit) console.log(visit);
   let bytes = 0;

@@ -83,12 +83,19 @@ export async function play(
 
     const beganAt = isCold ? 0 : performance.now();
     let recoveredAt: number | undefined;
+    const operated: Partial<Totals>[] = [];
     await incident.play({
       ...site,
       sites: [...sites],
       recovered() {
         recoveredAt = performance.now();
       },
+      operate: (act) =>
+        Promise.all(
+          lanes.map(async ({ balancer: { url, api } }, i) => {
+            if (api) operated[i] = await act(url, api);
+          }),
+        ),
       loadPage: (visitor, path) => Promise.all(lanes.map(({ visitors }) => visitors.loadPage(visitor, path))),
       loadScripts: (visitor) => Promise.all(lanes.map(({ visitors }) => visitors.loadScripts(visitor))),
     });
@@ -107,6 +114,7 @@ export async function play(
       side: contender.side,
       version,
       ...totalsOf({ outcomes: outcomes[i] ?? [], arrivals, feature, beganAt, recoveredAt }),
+      ...operated[i],
     }));
     return { name, summary, goal, columns, skipped, stallMs };
   } finally {

@@ -17,6 +17,9 @@ export interface Totals {
   /** Each of the remaining figures is present only in the incidents that it applies to. */
   readonly maintenancePages?: number;
   readonly movedSessions?: number;
+  readonly brokenStreams?: number;
+  /** Health statuses that a change of the configuration has reset. */
+  readonly lostStatuses?: number;
   /** If the visitors were not back in the end, `ms` is a lower bound. */
   readonly recovery?: { readonly ms: number; readonly isBack: boolean };
 }

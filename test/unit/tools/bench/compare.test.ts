@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { repository } from '../../../../local/support/repository.ts';
 import { checkouts } from '../../../../tools/bench/comparison/checkouts.ts';
-import { asContenders, type Preset, runPreset } from '../../../../tools/bench/comparison/run-preset.ts';
+import { type Preset, runPreset } from '../../../../tools/bench/comparison/run-preset.ts';
 import { compare } from '../../../../tools/bench/harness/compare.ts';
 import { summariesOf } from '../../../../tools/bench/harness/summarize.ts';
 import { onTestbed, type Testbed } from '../../../../tools/bench/harness/testbed.ts';
@@ -106,7 +106,7 @@ it('a preset reports each number of connections relative to its base', async () 
     name: 'pair',
     plan: { quick: { ...plan, connections: [1, 2] }, whole: plan },
     base: 'b',
-    fields: asContenders,
+    fields: ([first]) => ({ contenders: first?.summaries }),
     async start(bed) {
       const { contender } = await startRecorder(bed);
       return {

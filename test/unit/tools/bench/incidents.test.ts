@@ -195,6 +195,11 @@ describe('judging', () => {
     ]);
   });
 
+  it.each([{ brokenStreams: 1 }, { lostStatuses: 1 }])('takes %o for a broken invariant', (totals) => {
+    const numbers = incidentNumbers([runOf([column('own', totals), column('peer')])]);
+    expect(numbers.filter(({ met }) => !met)).toMatchObject([{ kind: 'invariant', measured: 1 }]);
+  });
+
   it('takes only invariants from a busy run, and does not pass it', () => {
     const run = runOf([column('own', bad), column('peer')], { ...BUSY, goal: 'no harm' });
     expect(incidentNumbers([run])).toMatchObject([

@@ -25,7 +25,7 @@ export const nginx: Recipe = {
       `daemon off; master_process off; pid ${join(folder, 'pid')}; error_log stderr error;
 events { worker_connections 4096; }
 http {
-  access_log off; keepalive_requests 1000000000; ${temporary.join(' ')}
+  access_log off; client_max_body_size 0; keepalive_requests 1000000000; ${temporary.join(' ')}
   proxy_cache_path ${join(folder, 'cache')} keys_zone=lab:4m use_temp_path=off;
   ${upstream('proxied', proxied)}
   ${upstream('cached', [cached])}

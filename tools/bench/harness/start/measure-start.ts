@@ -1,5 +1,4 @@
-// Starts plain workerd with one Worker. Measures the processor time until it listens, and for each request after
-// that.
+// Starts plain workerd with one Worker, and measures the processor time until it listens.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,33 +6,18 @@ import type { Bundle } from '../../../../local/bundle/build-bundle.ts';
 import { readWranglerConfig } from '../../../../local/bundle/wrangler-config.ts';
 import { runWorkerd } from '../../../../local/workerd/run-workerd.ts';
 import { workerdConfig } from '../../../../local/workerd/workerd-config.ts';
-import { ApiClient } from '../../../../worker/api/client.ts';
-import { cpuMicros, residentBytes } from '../process-usage.ts';
+import { cpuMicros } from '../process-usage.ts';
 import { removeFolder, temporaryFolder } from '../temporary-folder.ts';
-
-export interface MeasuredStart {
-  /** The time until workerd listened. By then it had read and run the Worker's module. */
-  readonly startMs: number;
-  /** The memory in use at that moment. */
-  readonly memoryBytes: number;
-  /** The time for each request, in their order. */
-  readonly requestMs: readonly number[];
-}
 
 export type StartedWorker = Pick<Bundle, 'folder' | 'modules'>;
 
-const TOKEN = 'of-the-startup-lab';
-
-/** Requests `paths` one after the other. Null if the system does not report the processor time of other processes. */
-export async function measureStart(
-  worker: StartedWorker,
-  paths: readonly string[] = [],
-): Promise<MeasuredStart | null> {
+/** In ms. By then workerd has read and run the Worker's module. Null if the system does not report processor time. */
+export async function measureStart(worker: StartedWorker): Promise<number | null> {
   const folder = temporaryFolder('startup');
   const objectsFolder = join(folder, 'objects');
   mkdirSync(objectsFolder);
   const configFile = join(folder, 'workerd.capnp');
-  const environment = { ROUNDEL_ADMIN_TOKEN: TOKEN };
+  const environment = { ROUNDEL_ADMIN_TOKEN: 'of-the-lab' };
   const config = workerdConfig({
     bundle: worker,
     wrangler: readWranglerConfig(),
@@ -45,19 +29,8 @@ export async function measureStart(
   writeFileSync(configFile, config);
   const workerd = await runWorkerd({ configFile, edges: 1, environment, onLine: () => {} });
   try {
-    const startMicros = cpuMicros(workerd.pid);
-    const memoryBytes = residentBytes(workerd.pid);
-    if (startMicros === null || memoryBytes === null) return null;
-    const requestMs: number[] = [];
-    const api = new ApiClient({ baseUrl: `http://127.0.0.1:${workerd.ports[0]}`, token: TOKEN, fetch });
-    let before = startMicros;
-    for (const path of paths) {
-      await (await api.send(path)).arrayBuffer();
-      const after = cpuMicros(workerd.pid) ?? before;
-      requestMs.push((after - before) / 1_000);
-      before = after;
-    }
-    return { startMs: startMicros / 1_000, memoryBytes, requestMs };
+    const micros = cpuMicros(workerd.pid);
+    return micros === null ? null : micros / 1_000;
   } finally {
     await workerd.kill9();
     removeFolder(folder);

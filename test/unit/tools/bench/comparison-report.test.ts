@@ -1,4 +1,4 @@
-// The processes lab's report; a whole run needs the whole product.
+// The report of a comparison with several workloads; a whole run needs the whole product.
 
 import { expect, it } from 'vitest';
 import { comparisonPlots, comparisonTable } from '../../../../tools/bench/comparison/comparison-report.ts';
@@ -16,7 +16,7 @@ const summary = (name: string, perSecondRatio: number, cpuRatio: number | null):
 
 const report: ComparisonReport = {
   base: 'one process',
-  lab: 'processes',
+  lab: 'checkouts',
   environment: {
     commit: 'abc',
     versions: {},
@@ -26,7 +26,7 @@ const report: ComparisonReport = {
     at: '2026-01-01T00:00:00Z',
     seed: 1,
     quick: false,
-    command: 'bench processes',
+    command: 'bench checkouts',
   },
   load: { connections: 32, rounds: 16, roundMs: 1_000 },
   workloads: [

@@ -1,4 +1,4 @@
-// The arithmetic, the table and the CPU measurement of the overhead lab; a whole run needs the whole product.
+// The arithmetic, the table and the CPU measurement of a comparison; a whole run needs the whole product.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +16,7 @@ const round = (perSecond: number, cpu: number | null): Round => ({
   loadCpuMicros: 50,
 });
 
-describe('the summary of an overhead run', () => {
+describe('the summary of a comparison', () => {
   it('computes ratios within each round, so that a slow moment of the machine affects both sides', () => {
     const base = [round(1_000, 100), round(100, 200), round(1_000, 100)];
     const own = [round(500, 200), round(50, 400), round(600, 150)];
@@ -57,7 +57,7 @@ describe('the table of a comparison', () => {
   it('compares every contender with the bare Worker, and marks missed goals', () => {
     const summary = summarize('roundel', [round(600, 250)], [round(1_000, 100)]);
     const text = comparisonTable({
-      lab: 'overhead',
+      lab: 'checkouts',
       environment: describeEnvironment({ seed: 1, quick: true }, []),
       load: { connections: 32, rounds: 1, roundMs: 1_000 },
       base: 'bare',
