@@ -155,11 +155,10 @@ function faultOf(
 
 /** A backend that is ejected again as soon as it has returned has never recovered, so its problem goes on. */
 function firstEjectionAt(subject: string, at: number, events: StatusInputs['events']): number {
-  const before = newestEvent(
-    events,
-    ['backend-ejected'],
-    (one) => one.subject === subject && one.at < at && detailOf(one).until > at - LASTING_MS,
-  );
+  const before = newestEvent(events, ['backend-ejected'], (one) => {
+    const endedMsBefore = at - detailOf(one).until;
+    return one.subject === subject && one.at < at && endedMsBefore >= 0 && endedMsBefore < LASTING_MS;
+  });
   return before === null ? at : firstEjectionAt(subject, before.at, events);
 }
 

@@ -609,6 +609,20 @@ it('reports an ejection in all isolates as an error, with its evidence and the c
 });
 
 it.each([
+  [14_999, true],
+  [15_000, false],
+])('dates an ejection that follows another after %i ms back to that: %s', (gapMs, isDatedBack) => {
+  const evidence = { failures: 77, clients: 6, urls: 5, isolates: 4, dataCenters: 3 };
+  const sharedEjection = { cause: 'success-rate', at: NOW, until: NOW + 1, evidence } as const;
+  const first = { ...event(6, 'backend-ejected', 'web/b', { until: NOW - gapMs }), at: NOW - 45_000 };
+  const { problems } = status({
+    pools: poolsOf(document, { b: { ...healthy, sharedEjection } }),
+    events: known([first]),
+  });
+  expect(problems).toMatchObject([{ since: isDatedBack ? first.at : NOW }]);
+});
+
+it.each([
   [{ rule: 'consecutive-errors' }, 'consecutive-errors'],
   [{}, undefined],
 ])('names the rule of an ejection, unless an earlier release has recorded it: %j', (named, rule) => {
