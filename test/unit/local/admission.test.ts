@@ -94,7 +94,7 @@ describe('on Linux', onlyIf(whyNoDiversion() === null, 'needs Linux'), () => {
   });
 
   it('queues more connections for refusal than the 511 that Node does by default', async () => {
-    const socket = await listen(() => {});
+    const socket = await listen((connection) => connection.on('error', () => {}));
     const diversion = new Diversion((connection) => connection.on('error', () => {}));
     onTestFinished(() => diversion.end());
     diversion.update([socket], []);

@@ -18,7 +18,8 @@ export class EventStreamDrain {
   #tail = (LINE_FEED << 8) | LINE_FEED;
   #isWriting = false;
   #isStopped = false;
-  #stop: () => void;
+  #timer: ReturnType<typeof setInterval> | null = null;
+  readonly #unsubscribe: () => void;
 
   constructor({ isOfGet, isEncoded }: EventStream, comment: (bytes: Uint8Array) => void, end: () => void) {
     let probes = 0;
@@ -29,10 +30,9 @@ export class EventStreamDrain {
         // A blank line would end an event that is under way. Between events, simple parsers expect one.
         comment(new TextEncoder().encode(this.#isBetweenEvents ? ':\n\n' : ':\n'));
     };
-    this.#stop = onDrain(() => {
+    this.#unsubscribe = onDrain(() => {
       if (this.#isStopped) return;
-      const timer = setInterval(probe, PROBE_INTERVAL_MS);
-      this.#stop = () => clearInterval(timer);
+      this.#timer = setInterval(probe, PROBE_INTERVAL_MS);
       probe();
     });
   }
@@ -49,7 +49,8 @@ export class EventStreamDrain {
 
   stop(): void {
     this.#isStopped = true;
-    this.#stop();
+    this.#unsubscribe();
+    if (this.#timer !== null) clearInterval(this.#timer);
   }
 
   get #isBetweenEvents(): boolean {
