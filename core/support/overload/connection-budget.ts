@@ -13,6 +13,8 @@ const RESERVE = { descriptors: 1_024, ratio: 0.1 };
 const CONNECTION_BYTES = 2e6;
 /** The rest of the memory is for the kernel's socket buffers, and for what connections take after they were counted. */
 const MEMORY_RATIO = 3 / 4;
+/** workerd keeps the memory of a crowd that has left, and reuses it. So the next crowd may add this share, up to the maximum. */
+const LATER_CROWD = { ratio: 0.1, ratioMax: 0.9 };
 const PROCESS_BYTES = 200e6;
 /** A process must serve somebody, however small its machine is. */
 const CONNECTIONS_MIN = 64;
@@ -59,6 +61,8 @@ export class ConnectionBudget {
   readonly #guaranteed: number;
   #descriptors = 0;
   #queued = 0;
+  /** The memory of all processes at the first census of this crowd. */
+  #keptBytes: number | null = null;
   #census = { descriptors: 0, accepted: 0 };
   #memory = { measuredAt: Number.NEGATIVE_INFINITY, accepted: 0, connectionsMax: 0 };
 
@@ -72,12 +76,14 @@ export class ConnectionBudget {
   record(descriptors: number, queued: number): void {
     [this.#descriptors, this.#queued] = [descriptors, queued];
     if (this.isCrowded) return;
+    this.#keptBytes = null;
     this.#census = { descriptors: 0, accepted: 0 };
     this.#memory = { measuredAt: Number.NEGATIVE_INFINITY, accepted: 0, connectionsMax: 0 };
   }
 
   recordCensus({ nowMs, descriptors, accepted, usedBytes }: Census): void {
     this.#census = { descriptors, accepted };
+    this.#keptBytes ??= usedBytes;
     if (nowMs - this.#memory.measuredAt < SETTLE_MS) return;
     const connectionsMax = Math.min(this.#memory.accepted, this.#accepted) + this.#roomBeside(usedBytes);
     this.#memory = { measuredAt: nowMs, accepted: this.#accepted, connectionsMax };
@@ -131,6 +137,12 @@ export class ConnectionBudget {
   /** This process's share of the connections that the free memory suffices for. */
   #roomBeside(usedBytes: number): number {
     const { memoryBytes, serving } = this.#limits;
-    return Math.floor((MEMORY_RATIO * memoryBytes - usedBytes) / CONNECTION_BYTES / serving);
+    const ofLaterCrowd = Math.min(
+      LATER_CROWD.ratioMax,
+      (this.#keptBytes ?? 0) / memoryBytes + LATER_CROWD.ratio,
+    );
+    return Math.floor(
+      (Math.max(MEMORY_RATIO, ofLaterCrowd) * memoryBytes - usedBytes) / CONNECTION_BYTES / serving,
+    );
   }
 }

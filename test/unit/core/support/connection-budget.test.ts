@@ -56,7 +56,7 @@ describe('with 2 GB for two serving processes and a third', () => {
   const BASE_BYTES = 300e6;
 
   /** Clients connect for as long as there is room, and take their memory up to 3 s later. Returns their number. */
-  function fill(bytesEach: number, limits: Partial<Limits> = {}) {
+  function fill(bytesEach: number, limits: Partial<Limits> = {}, keptBytes = 0) {
     const budget = new ConnectionBudget({
       descriptors: Infinity,
       memoryBytes: 2e9,
@@ -71,7 +71,7 @@ describe('with 2 GB for two serving processes and a third', () => {
         nowMs,
         descriptors: 4 * accepted,
         accepted,
-        usedBytes: BASE_BYTES + 2 * settled * bytesEach,
+        usedBytes: Math.max(keptBytes, BASE_BYTES + 2 * settled * bytesEach),
       });
       for (budget.record(4 * accepted, 0); budget.shortage === null;) budget.record(4 * ++accepted, 0);
     }
@@ -83,6 +83,17 @@ describe('with 2 GB for two serving processes and a third', () => {
     expect(budget.shortage).toBe('memory');
     expect((BASE_BYTES + connections * bytesEach) / 1.5e9).toBeCloseTo(1, 1);
   });
+
+  it.each([
+    [1.5e9, 1.7e9],
+    [1.75e9, 1.8e9],
+  ])(
+    'lets a later crowd reuse the %d bytes that the processes have kept, and grow to %d',
+    (keptBytes, bytesMax) => {
+      const { connections } = fill(2e6, {}, keptBytes);
+      expect((BASE_BYTES + connections * 2e6) / bytesMax).toBeCloseTo(1, 1);
+    },
+  );
 
   it('admits 450 again, although the processes keep their memory', () => {
     const { budget } = fill(215e3);
