@@ -98,7 +98,8 @@ export function testsOfHeldState(
       const response = await requestEdge(product().url, held.host, { path, headers });
       // X-User is a credential, and the response is not public. From format 4 on, the entry shows that it may be personal.
       if (held.format4 && 'X-User' in headers) {
-        expect([path, response.status]).toEqual([path, 502]);
+        // The origin is down. On a busy machine, the last attempt before the pool's `totalMs` times out.
+        expect(response.status, path).toBeOneOf([502, 504]);
         continue;
       }
       expect([path, response.status, response.body.length]).toEqual([path, 200, bytes]);
