@@ -11,7 +11,6 @@ import { knownWrite } from './primary/known-writes.ts';
 import { evictForDisk } from './primary/maintenance.ts';
 import { recordActivity, wake } from './primary/quiescence.ts';
 import { receiveBound } from './primary/staleness-bound.ts';
-import { standingPurgeFor, watchPurge } from './primary/standing-purges.ts';
 import { isPaused, pauseWrites } from './primary/write-throttle.ts';
 import {
   admitFill,
@@ -43,6 +42,7 @@ import { hasLostQuorum, isMajorityLost, isNormal } from './state/replica-predica
 import type { ReplicaState } from './state/replica-state.ts';
 import { itemBytes } from './state/sizes.ts';
 import { reply, type Step, send } from './state/step.ts';
+import { invalidatedKeyOf, isPurgeNeedless } from './state/url-uses.ts';
 import { withKeys } from './transactions/intents.ts';
 import { suspect } from './view-change/failure-detector.ts';
 
@@ -220,13 +220,12 @@ function handleCommand(
     pending.clients.push(id);
     return;
   }
-  const standing = standingPurgeFor(primary, item);
-  if (standing !== null) {
-    const { key, position: purgedAt } = standing;
+  const key = invalidatedKeyOf(item);
+  if (key !== null && isPurgeNeedless(step, primary, key)) {
     awaitRound(step, primary, {
       id,
       key,
-      purgedAt,
+      isPurge: true,
       lease: 'none',
       requester: null,
       seenT: undefined,
@@ -265,9 +264,7 @@ function handleCommand(
   if (command.type === 'fill' && !admitFill(step, primary, command)) item.command = asRefused(command);
   if (command.type === 'fill' && primary.lackingDiskBytes > 0)
     item.command = { ...asRefused(command), value: NO_VALUE };
-  const queued = { item, bytes, clients: [id] };
-  watchPurge(primary, queued);
-  enqueue(primary, queued);
+  enqueue(primary, { item, bytes, clients: [id] });
 }
 
 /** Where the command lacks space; null if it fits. Starts the evictions that would make room on the disk. */

@@ -1,14 +1,14 @@
 // Serves a request that its route's cache could not: fetches the response from a backend, and stores it while it streams
 // to the client.
 import { isSliced } from '../../core/cache/storing/slices.ts';
-import { announceBypass } from '../processes/peer-purge.ts';
+import { announceUnleasedFetch } from '../processes/peer-purge.ts';
 import { selectPool } from './attempts/select-pool.ts';
 import type { Miss } from './cache/cache-result.ts';
 import { holdLease } from './cache/coalescing/lease.ts';
 import { startBackgroundFill } from './cache/fill/background-fill.ts';
 import { invalidate, invalidateIfCancelled } from './cache/fill/invalidate.ts';
 import { store, storeRevalidated } from './cache/fill/store.ts';
-import { BYPASS } from './cache/fill/unleased-fetch.ts';
+import { isUnleased } from './cache/fill/unleased-fetch.ts';
 import { forward } from './cache/forward/forward.ts';
 import { noteHead, noteStale, respondFromStale, respondToMiss } from './cache/serving/build-response.ts';
 import { gatherBody } from './relay/gather-body.ts';
@@ -21,7 +21,7 @@ export async function serveMiss(
   cached: Miss,
   slicing: SlicedRequest | null,
 ): Promise<HandlerResult> {
-  if (cached.type === 'bypass' && cached.reason === BYPASS.reason) announceBypass(ctx.edge, ctx.executionCtx);
+  if (isUnleased(cached)) announceUnleasedFetch(ctx.edge, ctx.executionCtx);
   const stopRenewing = holdLease(ctx, cached);
   const turnstile = ctx.isFetchShared ? ctx.edge.misses : null;
   try {

@@ -1,6 +1,9 @@
 // Evicts purged responses from the memory cache of this isolate and, where a self-hosted edge runs several processes on
 // the same port, from that of its peers. A client's next request may reach another process, so the purge waits for
 // them, for up to a second, before the client gets its response.
+import { outageGraceMs } from '../../core/cache/memory/outage-grace.ts';
+import type { Config } from '../../core/config/schema/schema.ts';
+import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { type Background, within } from '../../runtime/waiting.ts';
 import type { Edge } from '../isolate/edge.ts';
@@ -17,8 +20,8 @@ export interface PeerPurge {
   readonly ownersSince?: number | undefined;
   /** The purge has failed or is pending, so `seen` may lack some groups. */
   readonly isUnconfirmed?: boolean;
-  /** No purge, but the notice that the sender bypasses a shard. */
-  readonly isBypassing?: boolean;
+  /** No purge, but the notice that the sender fetches without a lease. */
+  readonly isUnleasedFetch?: boolean;
 }
 
 const PEER_TIMEOUT_MS = 1_000;
@@ -37,23 +40,28 @@ export async function evictInAllProcesses(edge: Edge, purged: PeerPurge): Promis
   return (await within(Promise.all(notified), PEER_TIMEOUT_MS))?.every(Boolean) ?? false;
 }
 
-/** The same for the URL of a write. The peers are not called if they know of the purge at that log position. */
+/** The same for the URL of a write. `isCopyless`: its shard knows of no usable copy. */
 export async function evictWrittenUrl(
   edge: Edge,
-  key: string,
-  purge: Omit<PeerPurge, 'keys'>,
+  purged: PeerPurge,
+  isCopyless: boolean,
+  { routes }: Pick<Config, 'routes'>,
 ): Promise<void> {
   const { announcedPurges } = edge;
-  const [purged, position, sentAt] = [{ ...purge, keys: [key] }, JSON.stringify(purge), edge.now()];
-  if (announcedPurges.has(key, position)) evictLocally(edge, purged);
-  else if ((await evictInAllProcesses(edge, purged)) && purge.seen.length > 0)
-    announcedPurges.record(key, position, sentAt);
+  const { ownersSince = 0 } = purged;
+  const mayHaveCopies =
+    !isCopyless ||
+    announcedPurges.mayPeersHaveUnknownCopies(ownersSince, edge.now()) ||
+    // A grace period outlasts what the shard knows.
+    routes.some(({ cache }) => outageGraceMs(cache) > 0);
+  if (!mayHaveCopies) evictLocally(edge, purged);
+  else if (await evictInAllProcesses(edge, purged)) announcedPurges.recordAnnounced(ownersSince);
 }
 
-/** Call it when a request bypasses its shard, and may leave a copy. */
-export function announceBypass(edge: Edge, background: Background): void {
-  if (!edge.announcedPurges.isBypassNoticeDue(edge.now())) return;
-  const notice: PeerPurge = { keys: [], seen: [], isBypassing: true };
+/** Call it before a fetch that other requests may reuse, although its shard has not granted a lease. */
+export function announceUnleasedFetch(edge: Edge, background: Background): void {
+  if (!edge.announcedPurges.isNoticeDue(edge.now())) return;
+  const notice: PeerPurge = { keys: [], seen: [], isUnleasedFetch: true };
   for (const call of callPeers(edge, 'purge', notice)) background.waitUntil(call.catch(() => {}));
 }
 
@@ -61,7 +69,7 @@ export function announceBypass(edge: Edge, background: Background): void {
 export async function handlePeerPurge(request: Request, edge: Edge): Promise<Response | null> {
   if (!(await isFromPeer(request, edge, 'purge'))) return null;
   const purged = (await request.json()) as PeerPurge;
-  if (purged.isBypassing) edge.announcedPurges.recordPeerBypass(edge.now());
+  if (purged.isUnleasedFetch) edge.announcedPurges.recordNotice(edge.now(), BOUND_MS);
   for (const [groupId, viewstamp] of purged.seen) edge.shards.cache.recordPurge(groupId, viewstamp);
   evictLocally(edge, purged);
   return new Response(null, { status: 204 });

@@ -1,35 +1,33 @@
-// The purges of which a self-hosted process has told all its peers. A shard answers a purge that changes nothing with the
-// log position of the earlier one (core/replication/primary/standing-purges.ts), and the peers need not hear that again.
-// But a process that bypasses the shard keeps copies that the shard does not know of, so it tells its peers meanwhile.
-import { setBounded } from '../../support/collections/set-bounded.ts';
+// Decides whether a self-hosted process must tell its peers of a write's purge, although the shard knows of no copy of
+// the URL (core/replication/state/url-uses.ts). The shard cannot know of fetches without a lease, so a process notifies
+// its peers while it makes some. Nor can it know of copies from before a resize, so each shard map is announced once.
 
-const URLS_MAX = 512;
-const BYPASS_NOTICE_EVERY_MS = 1_000;
+const NOTICE_EVERY_MS = 1_000;
 
 export class AnnouncedPurges {
-  readonly #byKey = new Map<string, { readonly position: string; readonly sentAt: number }>();
-  /** An announcement that was sent earlier may have been followed by a peer's fetch without the shard. */
+  #ownersSince = 0;
   #trustedFrom = Number.NEGATIVE_INFINITY;
   #noticeSentAt = Number.NEGATIVE_INFINITY;
 
-  has(key: string, position: string): boolean {
-    const known = this.#byKey.get(key);
-    return known?.position === position && known.sentAt >= this.#trustedFrom;
+  /** `ownersSince` is that of the shard map that the purge has used. */
+  mayPeersHaveUnknownCopies(ownersSince: number, nowMs: number): boolean {
+    return ownersSince > this.#ownersSince || nowMs < this.#trustedFrom;
   }
 
-  /** Call it when every peer has confirmed. */
-  record(key: string, position: string, sentAt: number): void {
-    setBounded(this.#byKey, key, { position, sentAt }, URLS_MAX);
+  /** Call it when every peer has confirmed a purge. */
+  recordAnnounced(ownersSince: number): void {
+    this.#ownersSince = Math.max(this.#ownersSince, ownersSince);
   }
 
-  /** Call it when this process bypasses a shard. True if the peers must be told. */
-  isBypassNoticeDue(nowMs: number): boolean {
-    if (Math.abs(nowMs - this.#noticeSentAt) < BYPASS_NOTICE_EVERY_MS) return false;
+  /** Call it when this process fetches without a lease. True if the peers must be notified. */
+  isNoticeDue(nowMs: number): boolean {
+    if (Math.abs(nowMs - this.#noticeSentAt) < NOTICE_EVERY_MS) return false;
     this.#noticeSentAt = nowMs;
     return true;
   }
 
-  recordPeerBypass(nowMs: number): void {
-    this.#trustedFrom = nowMs + 2 * BYPASS_NOTICE_EVERY_MS;
+  /** Further fetches may begin until the next notice is overdue, and each is reused for up to `reuseMs`. */
+  recordNotice(nowMs: number, reuseMs: number): void {
+    this.#trustedFrom = nowMs + 2 * NOTICE_EVERY_MS + reuseMs;
   }
 }

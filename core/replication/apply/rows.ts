@@ -8,6 +8,7 @@ import { readRowHead, readTombstone, setRow, setTombstone } from '../state/overl
 import { visibilityOf } from '../state/row-visibility.ts';
 import type { Step } from '../state/step.ts';
 import type { Row, RowHead } from '../state/store.ts';
+import { recordUse } from '../state/url-uses.ts';
 import { isNewer, type Viewstamp } from '../state/viewstamp.ts';
 
 /** The key-value entry (or variant) if it is live at this point of the log. */
@@ -39,7 +40,9 @@ export function storeRow(step: Step, row: Row): void {
 
 /** The row must exist. */
 export function removeRow(step: Step, row: RowHead): void {
-  step.state.head.entries -= 1;
+  const { head, primary } = step.state;
+  head.entries -= 1;
+  if (primary !== null && !isKvEntryKey(row.key)) recordUse(step, primary, row.key, false);
   updateTotals(step, row, -1);
   setRow(step.state.overlay, { key: row.key, variant: row.variant }, null);
   updateStateHash(step, `gone ${row.key} ${row.variant}`);

@@ -44,6 +44,7 @@ const EXPIRED_MAX = 1.5 * SCAN_EVERY_FILLS;
 
 /** Called when a replica becomes the primary: reads from the store which work is pending. */
 export function resumeMaintenance(step: Step, primary: PrimaryState): void {
+  primary.tookOfficeAt = step.nowMs;
   resumeDiscards(step, primary);
   checkForLeftovers(step, primary);
   scheduleOverdueCheck(step, primary, false);

@@ -16,6 +16,7 @@ import { TOMBSTONE_TTL_MS } from '../state/limits.ts';
 import type { FailedFetch, HeldLease, KeyLeases, PrimaryState } from '../state/primary-state.ts';
 import type { ReplicaState } from '../state/replica-state.ts';
 import type { Step } from '../state/step.ts';
+import { recordUse } from '../state/url-uses.ts';
 import { isNewer, sameViewstamp, type Viewstamp } from '../state/viewstamp.ts';
 
 /** Leases that are granted this soon after a failed fetch report it. */
@@ -209,8 +210,9 @@ function tokenBeside(latest: FillToken, newest: FillToken): FillToken {
  * A token as new as everything logged so far. Every later change of the key refuses the fetch that begins now. `t` is not
  * below any logged time, so the age of a fill is never negative while clocks behave. O(1).
  */
-export function issueToken({ state, nowMs }: Step, primary: PrimaryState, key: string): FillToken {
-  primary.standingPurges.delete(key);
+export function issueToken(step: Step, primary: PrimaryState, key: string): FillToken {
+  const { state, nowMs } = step;
+  recordUse(step, primary, key, true);
   return {
     groupId: state.identity.groupId,
     view: state.view,

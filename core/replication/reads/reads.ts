@@ -11,13 +11,14 @@ import type { ClientReply, ClientRequest, LeaseMode, LiveRow, ReadSpan } from '.
 import { expediteQueuedFill } from '../state/command-queue.ts';
 import { changesAfter } from '../state/copies.ts';
 import { readTime } from '../state/group-time.ts';
-import { appliedPosition, type LogPosition } from '../state/log-position.ts';
+import { appliedPosition } from '../state/log-position.ts';
 import { readRows } from '../state/overlay.ts';
 import type { PrimaryState, WaitingRead } from '../state/primary-state.ts';
 import { primaryOf } from '../state/quorum.ts';
 import { isMajorityLost, isNormal, isPrimarySuspected, nextRound } from '../state/replica-predicates.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step } from '../state/step.ts';
+import { isCopyless } from '../state/url-uses.ts';
 import { LOCKED } from '../transactions/held.ts';
 import { readMeetsIntent } from '../transactions/intents.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
@@ -100,7 +101,7 @@ export function serveConfirmedReads(step: Step, primary: PrimaryState, round: nu
   const later = waitingReads.findIndex((read) => read.round > round);
   const confirmed = waitingReads.splice(0, later < 0 ? waitingReads.length : later);
   for (const read of confirmed) {
-    if (read.purgedAt !== undefined) reply(step, read.id, repeatedPurge(step, read.key, read.purgedAt));
+    if (read.isPurge) reply(step, read.id, needlessPurge(step, primary, read.key));
     else if (!readMeetsIntent(step, read.key, read.span, read.arrivedOp))
       replyWithRows(step, read, liveRows(step, read.key));
     else if (primary.heldReads.length < step.state.limits.queueMax) primary.heldReads.push(read);
@@ -108,16 +109,17 @@ export function serveConfirmedReads(step: Step, primary: PrimaryState, round: nu
   }
 }
 
-function repeatedPurge(step: Step, key: string, bookmark: LogPosition): ClientReply {
+function needlessPurge(step: Step, primary: PrimaryState, key: string): ClientReply {
   const limitMs = boundMaxMsOf(step.state);
   return (
     movedRefusal(step) ??
     cededRefusal(step, key) ?? {
       type: 'result',
       result: { type: 'purged' },
-      bookmark,
+      bookmark: appliedPosition(step.state),
       limitMs,
       isRepeat: true,
+      isCopyless: isCopyless(step, primary, key, limitMs),
     }
   );
 }

@@ -228,8 +228,10 @@ export type ClientReply =
       readonly bookmark: LogPosition;
       /** The largest staleness bound of any reply that may not show this result yet. */
       readonly limitMs: number;
-      /** True if the request id was seen before, or a purge repeats an earlier one; `result` is then the original result. */
+      /** True if the request id was seen before, and `result` is the original result; or if a purge was needless. */
       readonly isRepeat?: boolean | undefined;
+      /** Only for the purge after a write: no edge can have a usable copy of the URL from this group (url-uses.ts). */
+      readonly isCopyless?: boolean | undefined;
       /** Only for a fill that was stored: the caller may keep it like a row that it read here. */
       readonly copy?: CacheValidity | undefined;
     }

@@ -6,7 +6,6 @@ import type { LeaseMode, LeaseTerms, ReadSpan } from './client-requests.ts';
 import type { FillToken } from './commands.ts';
 import { DEDUPE_TTL_MS } from './limits.ts';
 import type { LogItem } from './log-entry.ts';
-import type { LogPosition } from './log-position.ts';
 import type { DiscardPass } from './maintenance-record.ts';
 import type { Clock, Echo, HashMark } from './messages.ts';
 import type { InvalidationSpan } from './store.ts';
@@ -40,8 +39,8 @@ export interface WaitingRead {
   readonly span: ReadSpan | undefined;
   /** The log's end when it arrived. */
   readonly arrivedOp: number;
-  /** Set if it is no read, but repeats the purge at this position (primary/standing-purges.ts). */
-  readonly purgedAt?: LogPosition;
+  /** It is no read, but a purge that need not be logged (url-uses.ts). */
+  readonly isPurge?: boolean;
 }
 
 export interface KeyLeases {
@@ -217,8 +216,9 @@ export interface PrimaryState {
   readonly failedFetches: Map<string, FailedFetch>;
   /** By the hash of a key, and of a key and variant; oldest first. */
   readonly lastFills: Map<number, LastFill>;
-  /** By key: a purge that is on its way, or else its position (primary/standing-purges.ts). */
-  readonly standingPurges: Map<string, { readonly pending?: PendingItem; readonly position?: LogPosition }>;
+  /** By a hash of the key: the position of its newest fill token, and the time of its last use (url-uses.ts). */
+  readonly urlUses: Map<number, { readonly tokenOp: number; readonly at: number }>;
+  tookOfficeAt: number;
   /** By pool. */
   readonly origins: Map<string, OriginProgress>;
   /** The newest purge of more than one URL, which may concern any lease with an older token. */
@@ -327,7 +327,8 @@ export function primaryState(replicaId: number, replicaCount: number, lastOp: nu
     leases: new Map(),
     failedFetches: new Map(),
     lastFills: new Map(),
-    standingPurges: new Map(),
+    urlUses: new Map(),
+    tookOfficeAt: Infinity,
     origins: new Map(),
     newestPurge: { view: 0, op: 0 },
     announced: 0,

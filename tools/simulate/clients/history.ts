@@ -18,8 +18,10 @@ export interface ObservedWrite {
   bookmark: Viewstamp | null;
   /** Every try was refused before anything could be done. */
   isRefused: boolean;
-  /** The reply names an earlier purge of the URL, so this one need not be in the log. */
+  /** The purge has changed nothing, so it need not be in the log. */
   isRepeatedPurge?: boolean;
+  /** The reply claims that no edge can have a copy of the purged URL. */
+  isCopyless?: boolean | undefined;
 }
 
 export interface ObservedRead {

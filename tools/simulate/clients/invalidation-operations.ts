@@ -195,8 +195,10 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const selector = { type: 'url', key } as const;
     const soft = chance.hits(0.3);
     const announce = change(session, soft, (one) => one === key);
-    session.write({ type: 'purge', selector, soft }, ({ result, repliedAt }) => {
-      if (result?.type === 'purged' && repliedAt !== null) announce(repliedAt, false);
+    session.write({ type: 'purge', selector, soft }, ({ result, repliedAt, isCopyless = false }) => {
+      // The other edges are not told then, unless the shard map has changed.
+      const isStrict = isCopyless && !session.edge.map.ownersSince;
+      if (result?.type === 'purged' && repliedAt !== null) announce(repliedAt, isStrict);
       if (chance.hits(0.5))
         workload.later(chance.pick([0, 50, 1_000]) * chance.next(), () =>
           invalidate(session, workload, done, key),

@@ -283,11 +283,18 @@ export class Session {
         for (const [i, observed] of batch.entries()) {
           const reply = outcome.replies[i];
           if (reply?.type !== 'result') throw new Error(`A command got the reply "${reply?.type}"`);
-          const { result, bookmark } = reply;
+          const { result, bookmark, isCopyless } = reply;
           const { command } = observed;
           const isRepeatedPurge =
             reply.isRepeat && command.type === 'purge' && command.selector.type === 'url' && !command.soft;
-          Object.assign(observed, { isRefused: false, repliedAt, result, bookmark, isRepeatedPurge });
+          Object.assign(observed, {
+            isRefused: false,
+            repliedAt,
+            result,
+            bookmark,
+            isRepeatedPurge,
+            isCopyless,
+          });
           this.trace(
             () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,
           );

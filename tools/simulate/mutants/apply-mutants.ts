@@ -13,7 +13,7 @@ export const APPLY_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: `${R}requests.ts`,
-        find: '  enqueue(primary, queued);',
+        find: '  enqueue(primary, { item, bytes, clients: [id] });',
         replace:
           "  if ((command.type === 'put' || command.type === 'delete') && command.condition !== null && isNormal(state)) {\n" +
           "    const row = liveRow(step, command.key, '', Math.max(step.nowMs, state.head.appliedT));\n" +

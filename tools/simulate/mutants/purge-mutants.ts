@@ -3,29 +3,41 @@ import type { Mutant } from './mutant.ts';
 
 export const PURGE_MUTANTS: readonly Mutant[] = [
   {
-    name: 'a purge stands although a fetch has begun since',
+    name: 'a purge is skipped although a fetch has begun',
     file: 'core/replication/reads/leases.ts',
-    find: 'primary.standingPurges.delete(key);',
-    replace: '',
+    find: 'recordUse(step, primary, key, true);',
+    replace: 'recordUse(step, primary, key, false);',
   },
   {
-    name: 'a purge stands although a fetch began while it was committed',
-    file: 'core/replication/primary/standing-purges.ts',
-    find: ' || standingPurges.get(key)?.pending !== pending',
-    replace: '',
+    name: "a purge is skipped in spite of an earlier primary's fetch",
+    file: 'core/replication/state/url-uses.ts',
+    find: 'Math.max(primary.recoverTo, ',
+    replace: 'Math.max(0, ',
   },
   {
-    name: 'a deposed primary confirms a repeated purge',
+    name: 'a purge is skipped although the URL has a row',
+    file: 'core/replication/state/url-uses.ts',
+    find: 'refusesAll && readRowHeads(overlay, store, key).length === 0',
+    replace: 'refusesAll',
+  },
+  {
+    name: 'a deposed primary confirms a needless purge',
     file: 'core/replication/requests.ts',
-    find: 'const { key, position: purgedAt } = standing;',
+    find: 'if (key !== null && isPurgeNeedless(step, primary, key)) {',
     replace:
-      "const { key, position: purgedAt } = standing;\n    return reply(step, id, { type: 'result', result: { type: 'purged' }, bookmark: purgedAt, limitMs: 0, isRepeat: true });",
+      "if (key !== null && isPurgeNeedless(step, primary, key)) {\n    return reply(step, id, { type: 'result', result: { type: 'purged' }, bookmark: appliedPosition(state), limitMs: 0, isRepeat: true });",
   },
   {
-    name: 'a soft purge stands for a hard one',
-    file: 'core/replication/primary/standing-purges.ts',
-    find: ' || command.soft === true',
+    name: 'copies are taken to end with their row',
+    file: 'core/replication/apply/rows.ts',
+    find: 'if (primary !== null && !isKvEntryKey(row.key)) recordUse(step, primary, row.key, false);',
     replace: '',
+  },
+  {
+    name: "copies of an earlier primary's rows are forgotten",
+    file: 'core/replication/state/url-uses.ts',
+    find: '?? primary.tookOfficeAt',
+    replace: '?? -Infinity',
   },
   {
     name: 'purge acknowledged after a partial fan-out',

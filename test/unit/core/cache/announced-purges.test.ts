@@ -1,27 +1,24 @@
-// When a process may leave its peers out of a purge, because they know of it.
+// When a process must tell its peers of a purge, although the shard knows of no copy.
 import { expect, it } from 'vitest';
 import { AnnouncedPurges } from '../../../../core/cache/purging/announced-purges.ts';
 
-it('knows a purge only by its URL and position together', () => {
+it('has each shard map announced once', () => {
   const purges = new AnnouncedPurges();
-  purges.record('/a', 'op 1', 0);
-  expect([purges.has('/a', 'op 1'), purges.has('/a', 'op 2'), purges.has('/b', 'op 1')]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  const unannounced = () => [0, 3, 4].filter((epoch) => purges.mayPeersHaveUnknownCopies(epoch, 0));
+  expect(unannounced()).toEqual([3, 4]);
+  for (const epoch of [3, 0]) purges.recordAnnounced(epoch);
+  expect(unannounced()).toEqual([4]);
 });
 
-it("trusts no announcement until a peer's next notice of a bypass is overdue", () => {
+it("has every purge announced while a peer's fetch without a lease may be reused", () => {
   const purges = new AnnouncedPurges();
-  purges.recordPeerBypass(10_000);
-  const isTrusted = (sentAt: number) => [purges.record('/a', 'op 1', sentAt), purges.has('/a', 'op 1')][1];
-  expect([9_000, 11_999, 12_000].map(isTrusted)).toEqual([false, false, true]);
+  purges.recordNotice(10_000, 5_000);
+  expect([16_999, 17_000].map((nowMs) => purges.mayPeersHaveUnknownCopies(0, nowMs))).toEqual([true, false]);
 });
 
-it('has a bypass announced once a second, also after the clock was set back', () => {
+it('has a notice sent once a second, also after the clock was set back', () => {
   const purges = new AnnouncedPurges();
-  expect([5_000, 5_999, 6_000, 0].map((nowMs) => purges.isBypassNoticeDue(nowMs))).toEqual([
+  expect([5_000, 5_999, 6_000, 0].map((nowMs) => purges.isNoticeDue(nowMs))).toEqual([
     true,
     false,
     true,

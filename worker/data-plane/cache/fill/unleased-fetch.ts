@@ -32,11 +32,15 @@ export function reuseMsOf({ snapshot }: RequestContext): number {
   return Math.min(snapshot.config.staleness.boundMs, BOUND_MS);
 }
 
+export function isUnleased(miss: Miss): boolean {
+  return miss.type === 'bypass' ? miss.reason === BYPASS.reason : miss.lease === null && Boolean(miss.fetch);
+}
+
 /** Returns null if the response can serve no other request. Its body stays in memory until `finish` resolves. */
 export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult, wholeFollows: boolean) {
   const { fetch } = miss;
-  const isBypass = miss.type === 'bypass' && miss.reason === BYPASS.reason;
-  if (!isBypass && !(miss.type === 'forward' && miss.lease === null && fetch)) return null;
+  if (!isUnleased(miss)) return null;
+  const isBypass = miss.type === 'bypass';
   const { edge, snapshot, route, method, fields } = ctx;
   const { response, receivedAt } = origin;
   const { key } = ctx.keyedUrl;
