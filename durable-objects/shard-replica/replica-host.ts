@@ -23,6 +23,7 @@ import { ShardAdmission } from './cache/shard-admission.ts';
 import { EvictionReport } from './kv/eviction-report.ts';
 import { Watchers } from './kv/watchers.ts';
 import { DiskAllowance } from './replication/disk-allowance.ts';
+import { localViewsOf, publishView } from './replication/local-views.ts';
 import { MemoryShare } from './replication/memory-share.ts';
 import { PeerCalls } from './replication/peer-calls.ts';
 import { Registration, RegistrationRecord } from './replication/registration.ts';
@@ -142,6 +143,7 @@ export class ReplicaHost {
     this.storage.resume();
     const { ROUNDEL_DISK: disk, ROUNDEL_CLUSTER_STATUS: cluster } = this.#parts.env;
     const isSelfHosted = typeof disk?.fetch === 'function';
+    const isSingleServer = isSelfHosted && cluster === undefined;
     const replica = new RunningReplica(
       this.store,
       {
@@ -150,6 +152,7 @@ export class ReplicaHost {
         nonce: crypto.randomUUID(),
         isWatched: this.watchers.isWatched,
         onStep: (state) => {
+          if (isSingleServer) publishView(state);
           this.watchers.check(state);
           this.fillWaiters.settle(state);
           this.#capacityReporter.check(state);
@@ -162,7 +165,7 @@ export class ReplicaHost {
         onStorageLost: () => this.#onStorageLost(),
         fail: (error) => this.#onFailure(head.identity, String(error)),
       },
-      { mayBeReplaced: !isSelfHosted || cluster !== undefined },
+      { mayBeReplaced: !isSingleServer, localViewsOf },
     );
     this.#running = { type: 'ready', replica, peers };
     this.#memory.attach(replica);

@@ -5,7 +5,7 @@
 // durable write (R0). Source: Ongaro & Ousterhout 2014 §8 (ReadIndex in Ongaro's thesis, §6.4).
 
 import { newestMark } from '../apply/state-hash.ts';
-import { echoClocks, markFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
+import { echoClocks, isWithinBound, markFreshAsOf, ownClock, receiveEcho } from '../reads/freshness.ts';
 import { serveConfirmedReads } from '../reads/reads.ts';
 import { armBatch } from '../state/command-queue.ts';
 import type { Clock, MessageBody } from '../state/messages.ts';
@@ -29,7 +29,21 @@ export function roundId(state: ReplicaState, n: number): string {
 
 /** Starts a round if the group must be woken, or if a read waits for a round and none is under way. */
 export function startWantedRound(step: Step, primary: PrimaryState): void {
-  if (step.wantsRound || (!primary.batchArmed && isRoundDue(step.state, primary))) startRound(step, primary);
+  const isDue = !primary.batchArmed && isRoundDue(step.state, primary);
+  if (!step.wantsRound && isDue && isConfirmedLocally(step, primary))
+    serveConfirmedReads(step, primary, Infinity);
+  else if (step.wantsRound || isDue) startRound(step, primary);
+}
+
+/**
+ * Where all replicas share one thread, their views show at once what a round would. A round is still better if the read
+ * should see the pending writes, or if the replicas have not replied lately.
+ */
+function isConfirmedLocally({ state, nowMs }: Step, primary: PrimaryState): boolean {
+  const { groupId, memberCount } = state.identity;
+  const inView = state.limits.localViewsOf(groupId).filter((view) => view === state.view);
+  if (primary.peers.length === 0 || inView.length < quorumOf(memberCount)) return false;
+  return primary.pendingCount === 0 && isWithinBound(state, nowMs) && !hasLostQuorum(state, primary, nowMs);
 }
 
 /** Starts a heartbeat, unless reads have caused a round lately. */

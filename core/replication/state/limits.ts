@@ -33,6 +33,8 @@ export const DEFAULT_LIMITS = {
   isDiskShort: false,
   /** False where one process runs all objects: no second instance can exist, so a vote needs no write (finish-step.ts). */
   mayBeReplaced: true,
+  /** There, the view that each member would confirm at this moment, or null (primary/confirm-round.ts). Else empty. */
+  localViewsOf: (_groupId: string): readonly (number | null)[] => [],
   /** Most rows of one key. The primary logs it with each fill (primary/variant-limit.ts). */
   variantsMax: 64,
   /** How many changed keys and scopes a replica remembers for edges (copies). One purge may name 4,000, before rewrites. */
