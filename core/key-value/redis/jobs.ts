@@ -3,6 +3,7 @@
 // wait for it.
 import { commandNamed } from './command-table.ts';
 import type { Need } from './commands/command.ts';
+import { patternToList } from './commands/eval.ts';
 import { KeysNotLoaded, type Keyspace } from './commands/keyspace.ts';
 import { RedisError, type Reply } from './commands/reply.ts';
 import type { Resumable } from './commands/work.ts';
@@ -68,6 +69,8 @@ export function* runInOrder<J extends RedisJob>(
       if (error instanceof RedisError) results.push({ error: error.message });
       else if (error instanceof KeysNotLoaded && results.length > 0) break;
       else throw error;
+      // The script will run again with the listing, and the next job of its pipeline must not overtake it.
+      if (patternToList(error) !== null) break;
     }
     if (bytes > REPLIES_BYTES_MAX || work.spent - spent > STEPS_MAX) break;
   }

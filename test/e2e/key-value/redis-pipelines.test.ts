@@ -1,6 +1,6 @@
 // A Redis pipeline harms neither other clients nor its own other commands.
 // @module-tag slow
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runRedisStalls } from '../../../tools/bench/redis-stalls/run-redis-stalls.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
 import { wireClient } from '../../support/programs/redis-server.ts';
@@ -66,6 +66,82 @@ it('a command that exceeds a limit fails alone in its pipeline', async () => {
   const tooLarge = ['SRANDMEMBER', 'wide', -100_000];
   const replies = await pipeline([...neighbours, tooLarge, ...neighbours]);
   expect(replies).toEqual([1, 1, 1, 1, 1, expect.stringMatching(/^ERR .*limit/), 2, 2, 2, 2, 2]);
+});
+
+describe('scripts and transactions that follow each other', () => {
+  const multi = (...commands: string[][]) => [['MULTI'], ...commands, ['EXEC']];
+  const script = (text: string, ...keys: string[]) => [['EVAL', text, `${keys.length}`, ...keys]];
+  const count = (key: string) => script("return redis.call('INCR', KEYS[1])", key);
+  const KINDS = [
+    ['scripts', count],
+    ['transactions', (key: string) => multi(['INCR', key], ['EXPIRE', key, '100'])],
+  ] as const;
+
+  async function signIn(namespace: string) {
+    const client = await wireClient({ port: product.redisPort });
+    onTestFinished(client.close);
+    await client.call(['AUTH', namespace, product.adminToken]);
+    return client;
+  }
+
+  it.each(KINDS)('share a commit: %s', async (kind, increment) => {
+    const keys = range(3).map((i) => `${kind}-${i}`);
+    await (await signIn('app')).pipeline(keys.flatMap(increment));
+    const etags = keys.map(async (key) => (await product.admin(`/v1/kv/app/${key}`)).headers.get('etag'));
+    // The second part of an ETag is the time of its commit.
+    const times = (await Promise.all(etags)).map((etag) => etag?.split('-')[1]);
+    expect(times).toEqual(keys.map(() => times[0] ?? 'an ETag'));
+  });
+
+  it.each(KINDS)(
+    'keep their order, and count once, while other clients use the key: %s',
+    async (kind, increment) => {
+      const sums = await Promise.all(
+        range(4).map(async () => {
+          const replies = await (await signIn('app')).pipeline(
+            range(30).flatMap(() => increment(`hot-${kind}`)),
+          );
+          return replies.map((reply) => (Array.isArray(reply) ? reply[0] : reply)).filter(Number.isInteger);
+        }),
+      );
+      const sorted = (numbers: unknown[]) => numbers.map(Number).toSorted((a, b) => a - b);
+      expect(sums).toEqual(sums.map(sorted));
+      expect(sorted(sums.flat())).toEqual(range(120).map((i) => i + 1));
+    },
+  );
+
+  it.each<[string, string[][]]>([
+    ['a script that fails after a write', script("redis.call('INCR', KEYS[1]) error('no')", 'n')],
+    [
+      'a script that lists keys',
+      script("return #redis.call('KEYS', '*') + redis.call('INCR', KEYS[1])", 'n'),
+    ],
+    ['a script with an undeclared key', script("return redis.call('INCR', 'other')")],
+    ['an unknown script', [['EVALSHA', 'f'.repeat(40), '1', 'n']]],
+    ['a wrong number of keys', [['EVAL', 'return 1', '9', 'n']]],
+    ['a transaction with a wrong type', multi(['LPUSH', 'n', 'x'], ['INCR', 'n'])],
+    ['a transaction with an unknown command', multi(['INCR', 'n'], ['NONSENSE'])],
+    ['a transaction with a command on all keys', multi(['INCR', 'n'], ['DBSIZE'])],
+    [
+      'a transaction with a script that lists keys',
+      multi(['INCR', 'n'], ...script("redis.call('KEYS', '*')")),
+    ],
+    ['a transaction with an invalid key', multi(['INCR', 'n'], ['INCR', '\udcff'])],
+    ['an empty transaction', multi()],
+    ['a discarded transaction', [['MULTI'], ['INCR', 'n'], ['DISCARD']]],
+    ['a watched key that changes', [['WATCH', 'n'], ['INCR', 'n'], ...multi(['INCR', 'n'])]],
+  ])('reply as they do one by one, around %s', async (name, odd) => {
+    for (const [kind, increment] of KINDS) {
+      const around = [...increment('n'), ...increment('m'), ...increment('n')];
+      const commands = [...around, ...odd, ...around, ['MGET', 'n', 'm', 'other']];
+      const namespace = `${kind}-${name.replaceAll(' ', '-')}`.slice(0, 55);
+      const [alone, together] = [await signIn(`a-${namespace}`), await signIn(`b-${namespace}`)];
+      const expected = [];
+      for (const command of commands) expected.push(await alone.call(command));
+      expect(expected.at(-1)).toHaveLength(3);
+      expect(await together.pipeline(commands)).toEqual(expected);
+    }
+  });
 });
 
 it(

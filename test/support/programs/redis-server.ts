@@ -47,6 +47,8 @@ export type WireReply = null | number | string | { readonly [type: string]: unkn
 
 export interface WireClient {
   call(args: readonly string[]): Promise<WireReply>;
+  /** Sends the commands in one write. */
+  pipeline(commands: readonly (readonly string[])[]): Promise<WireReply[]>;
   close(): void;
 }
 
@@ -77,6 +79,12 @@ export async function wireClient(address: { path: string } | { port: number }): 
       const request = bytes.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('');
       socket.write(`*${args.length}\r\n${request}`, 'latin1');
       return new Promise((resolve) => waiting.push(resolve));
+    },
+    pipeline(commands) {
+      socket.cork();
+      const replies = commands.map(this.call);
+      socket.uncork();
+      return Promise.all(replies);
     },
     close: () => socket.destroy(),
   };

@@ -29,6 +29,7 @@ import { forTransaction } from './execute-command.ts';
 import { keyCountsFor } from './key-counts.ts';
 import { COMMAND_STEPS, pacerOf } from './pacer.ts';
 import { executePipeline } from './pipeline.ts';
+import { QUEUED, runTransactions, transactionsAt } from './pipelined-transactions.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 import { WatchedKeys } from './watched-keys.ts';
@@ -127,39 +128,48 @@ export class RedisConnection {
 
   /** Executes the requests and yields their replies in order, until the client sends QUIT. */
   async *execute(requests: readonly RedisRequest[]): AsyncGenerator<Iterable<Piece>> {
+    const isOnKeys = ([name = '']: RedisRequest) => this.#connectionCommand(name) === null;
+    /** Transactions that could not share a commit go one by one, or each would read the keys of all. */
+    let triedUpTo = 0;
     for (let at = 0; at < requests.length && !this.hasQuit;) {
-      // Commands on keys that came together go to the store together.
+      // Commands on keys that came together go to the store together, and so do transactions.
+      const store = this.#queued === null ? this.#store : null;
       let end = at;
-      const mayShare = this.#queued === null && this.#store !== null;
-      while (mayShare && end < requests.length && this.#connectionCommand(requests[end]?.[0] ?? '') === null)
-        end++;
-      const isAlone = end === at;
-      const batch = requests.slice(at, isAlone ? at + 1 : end);
-      for await (const reply of this.#replies(batch, isAlone ? null : this.#store)) {
+      while (store !== null && end < requests.length && isOnKeys(requests[end] ?? [])) end++;
+      const mayShare = store !== null && this.#watched.isEmpty && at >= triedUpTo;
+      const transactions = mayShare ? transactionsAt(requests, at, isOnKeys) : [];
+      let replies: AsyncIterable<AnyReply>;
+      if (store !== null && transactions.length > 1) {
+        end = triedUpTo = transactions.reduce((sum, { length }) => sum + length + 2, at);
+        replies = runTransactions(store, transactions);
+      } else if (store !== null && end > at) replies = executePipeline(store, requests.slice(at, end));
+      else [end, replies] = [at + 1, this.#replyAlone(requests[at] ?? [])];
+      for await (const reply of this.#orErrors(replies, end - at)) {
+        at++;
         yield respPieces(reply, this.#protocol);
       }
-      at += batch.length;
       this.#memory.release('value');
       if (this.#queuedBytes === 0) this.#memory.release('transaction');
-      await pacerOf(this.#caller.edge).spend(COMMAND_STEPS + requestBytes(batch.at(-1) ?? []));
+      await pacerOf(this.#caller.edge).spend(COMMAND_STEPS + requestBytes(requests[end - 1] ?? []));
     }
   }
 
-  /** `store`: for commands on keys outside of a transaction. */
-  async *#replies(requests: readonly RedisRequest[], store: RedisStore | null): AsyncGenerator<AnyReply> {
+  async *#replyAlone(request: RedisRequest): AsyncGenerator<AnyReply> {
+    yield await this.#replyTo(request);
+  }
+
+  /** After a failure, the rest of `count` requests get its error. */
+  async *#orErrors(replies: AsyncIterable<AnyReply>, count: number): AsyncGenerator<AnyReply> {
     let repliedCount = 0;
     try {
-      if (store === null) yield await this.#replyTo(requests[0] ?? []);
-      else {
-        for await (const reply of executePipeline(store, requests)) {
-          repliedCount++;
-          yield reply;
-        }
+      for await (const reply of replies) {
+        repliedCount++;
+        yield reply;
       }
     } catch (error) {
       if (this.#queued !== null) [this.#queued, this.#queuedBytes, this.#isAborted] = [[], 0, true];
       const reply = { error: errorText(error) };
-      for (; repliedCount < requests.length; repliedCount++) yield reply;
+      for (; repliedCount < count; repliedCount++) yield reply;
     }
   }
 
@@ -206,7 +216,7 @@ export class RedisConnection {
       // A parsed argument is a slice, which would keep all that was received with it in memory.
       queued.push(structuredClone(known));
     }
-    return { status: 'QUEUED' };
+    return QUEUED;
   }
 
   #selectDatabase(namespace: string, index: number): void {

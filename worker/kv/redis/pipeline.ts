@@ -12,11 +12,13 @@ import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
 import { type AnyReply, sizeOf } from './reply-chunks.ts';
+import { isAboutScript, withScriptText } from './scripts.ts';
 
-const GROUP_SIZE_MAX = 100;
+export const GROUP_SIZE_MAX = 100;
 /** A few commands on several keys would conflict with other writers more often, and save little. */
 const BATCH_MIN = 4;
 
+/** Returns the replies to the first requests, or null. The other requests have not run. */
 type BatchRunner = (store: RedisStore, requests: readonly Request[]) => Promise<readonly Reply[] | null>;
 
 /**
@@ -33,9 +35,10 @@ export async function* executePipeline(
     const replies =
       together !== null && alike.length > 1 ? await tryBatch(() => together(store, alike)) : null;
     for (const [i, request] of alike.entries()) {
-      const reply = replies === null ? await executeOne(store, request) : (replies[i] ?? null);
+      const isAlone = i >= (replies?.length ?? 0);
+      const reply = isAlone ? await executeOne(store, request) : (replies?.[i] ?? null);
       yield reply;
-      const callSteps = replies === null || i === 0 ? SHARD_CALL_STEPS : 0;
+      const callSteps = isAlone || i === 0 ? SHARD_CALL_STEPS : 0;
       if (++at === requests.length) return;
       await pacer.spend(callSteps + COMMAND_STEPS + requestBytes(request) + sizeOf(reply));
     }
@@ -45,6 +48,12 @@ export async function* executePipeline(
 const readTogether: BatchRunner = (store, requests) => store.runTogether(requests);
 const writeTogether: BatchRunner = (store, requests) => store.runQuickWrites(requests);
 const batchTogether: BatchRunner = (store, requests) => store.runBatch(requests);
+const scriptsTogether: BatchRunner = async (store, scripts) => {
+  const jobs = [];
+  for (const script of scripts)
+    jobs.push({ requests: [await withScriptText(store, script)], isTransaction: false });
+  return store.runInOneCommit(jobs);
+};
 
 /** The commands at the start of `left` that go together, and how. */
 function nextGroup(left: readonly Request[]): { together: BatchRunner | null; alike: readonly Request[] } {
@@ -72,6 +81,7 @@ function isBatchable(request: Request): boolean {
 
 function batchRunnerFor(request: Request): BatchRunner | null {
   if (isRead(request[0] ?? '')) return readTogether;
+  if (isAboutScript(request)) return scriptsTogether;
   return quickWrite(request) === null ? null : writeTogether;
 }
 
@@ -79,7 +89,9 @@ function batchRunnerFor(request: Request): BatchRunner | null {
  * Returns null if a command is invalid or they cannot be batched. Nothing was written then, and they must run one by
  * one.
  */
-async function tryBatch(run: () => Promise<readonly Reply[] | null>): Promise<readonly Reply[] | null> {
+export async function tryBatch(
+  run: () => Promise<readonly Reply[] | null>,
+): Promise<readonly Reply[] | null> {
   try {
     return await run();
   } catch (error) {

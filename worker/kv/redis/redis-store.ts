@@ -3,6 +3,7 @@
 // command and each transaction is atomic.
 
 import { isRead } from '../../../core/key-value/redis/command-table.ts';
+import { patternToList } from '../../../core/key-value/redis/commands/eval.ts';
 import {
   notAnInteger,
   RedisError,
@@ -11,6 +12,7 @@ import {
 } from '../../../core/key-value/redis/commands/reply.ts';
 import { databaseOf } from '../../../core/key-value/redis/databases.ts';
 import { type JobInputs, newJobInputs } from '../../../core/key-value/redis/job-inputs.ts';
+import type { RedisJob } from '../../../core/key-value/redis/jobs.ts';
 import { checkKeyCount } from '../../../core/key-value/redis/limits.ts';
 import { keysOf, type Request } from '../../../core/key-value/redis/run.ts';
 import { discard } from '../../../runtime/discard.ts';
@@ -20,7 +22,7 @@ import type { KvStore } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
 import type { Declined, Done, Write, KeyOutcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
-import { binaryOf } from './binary-text.ts';
+import { binaryOf, binaryOfText } from './binary-text.ts';
 import { Database, type Watched } from './database.ts';
 import { type JobOutcome, outcomesOf, type QueuedJob, queuesOf } from './key-queues.ts';
 import { quickReply, quickWrite } from './quick-writes.ts';
@@ -111,10 +113,7 @@ export class RedisStore {
   /** Any commands of a pipeline as one transaction. Null if nothing was written, and they must go one by one. */
   async runBatch(requests: readonly Request[]): Promise<readonly Reply[] | null> {
     const keys = keysOf(requests);
-    checkKeyCount(keys.length);
-    const queues = queuesOf(this.caller.edge);
-    if (keys.some((key) => queues.isContended(this.database, key))) return null;
-    if (!(await this.kv.isInOneShard(keys.map(keyOf))) && requests.length < ACROSS_SHARDS_MIN) return null;
+    if (!(await this.#mayShareCommit(keys, requests.length))) return null;
     const inputs = newJobInputs(this.caller.edge.random);
     const outcome = await this.#outcomeOf({ requests, isTransaction: true, keys, inputs });
     if ('replies' in outcome) return outcome.replies;
@@ -125,6 +124,36 @@ export class RedisStore {
     return NOTHING_WRITTEN.includes(thrown.code)
       ? null
       : requests.map(() => ({ error: redisError(thrown).message }));
+  }
+
+  /**
+   * Runs the first of a pipeline's scripts or transactions, each atomic by itself, and returns the reply to each. The
+   * others have not run.
+   */
+  async runInOneCommit(given: readonly RedisJob[]): Promise<Reply[]> {
+    const keys = keysOf(given.flatMap(({ requests }) => requests));
+    if (!(await this.#mayShareCommit(keys, given.length))) return [];
+    const jobs = given.map((job) => ({ ...job, inputs: newJobInputs(this.caller.edge.random) }));
+    // A queue could reorder the jobs. So after a conflict they join it one by one.
+    const end = await runJobs(this.database, { jobs, givesUp: () => true });
+    if (end.type === 'overtaken') return [];
+    return outcomesOf(end).flatMap((outcome, i): Reply[] => {
+      if ('replies' in outcome)
+        return [jobs[i]?.isTransaction ? outcome.replies : (outcome.replies?.[0] ?? null)];
+      const error = 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
+      if (!(error instanceof RedisError || error instanceof Problem)) throw error;
+      if (error instanceof Problem && error.code === 'out-of-memory') return [];
+      if (patternToList(error) !== null) return [];
+      return [{ error: error instanceof Problem ? `ERR ${binaryOfText(error.message)}` : error.message }];
+    });
+  }
+
+  /** Throws a RedisError if there are too many keys, or one is invalid. */
+  async #mayShareCommit(keys: readonly string[], count: number): Promise<boolean> {
+    checkKeyCount(keys.length);
+    const queues = queuesOf(this.caller.edge);
+    if (keys.some((key) => queues.isContended(this.database, key))) return false;
+    return (await this.kv.isInOneShard(keys.map(keyOf))) || count >= ACROSS_SHARDS_MIN;
   }
 
   /** As a transaction, since separate shards would not keep the order. Null if nothing was written. */
