@@ -2,7 +2,7 @@
 // length of the name, then by name; entries-after.ts lists by name). Scans read hundreds of thousands of rows, so only
 // the needed columns are read, and as arrays: objects would take twice as long.
 import type { Body, RowAddress } from '../../core/replication/state/commands.ts';
-import type { EntryWalk, WalkedRow } from '../../core/replication/state/store.ts';
+import type { EntryWalk, Tally, WalkedRow } from '../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { compareTexts } from '../../core/sharding/text-order.ts';
 import { lengthsIn } from './entries-after.ts';
@@ -25,31 +25,54 @@ type Columns = [
 type ReadBody = (address: RowAddress) => ArrayBuffer;
 
 /** O(lengths × log rows + limit). `readBody`: as for `rowOf`. */
-export function kvEntriesByKey(
-  sql: SqlStorage,
-  { namespace, prefix, after, limit, eagerBytes }: EntryWalk,
-  readBody: ReadBody,
-): WalkedRow[] {
+export function kvEntriesByKey(sql: SqlStorage, walk: EntryWalk, readBody: ReadBody): WalkedRow[] {
+  const { limit, eagerBytes } = walk;
+  const found: WalkedRow[] = [];
+  for (const { where, bounds } of rangesOf(sql, walk)) {
+    const query = `SELECT ${COLUMNS} FROM rows WHERE ${where} ORDER BY key LIMIT ?`;
+    const rows = sql.exec(query, eagerBytes, ...bounds, limit - found.length);
+    for (const columns of rows.raw<Columns>()) found.push(new StoredKvEntry(columns, readBody));
+    if (found.length === limit) break;
+  }
+  return found;
+}
+
+/** See `ReplicaStore.tallyByKey`. */
+export function kvTallyByKey(sql: SqlStorage, walk: EntryWalk, t: number, except: readonly string[]) {
+  const tally = { count: 0, bytes: 0, expiring: 0 };
+  let left = walk.limit;
+  for (const { where, bounds } of rangesOf(sql, walk)) {
+    const found = sql
+      .exec<Record<keyof Tally | 'scanned', number> & { last: string }>(
+        `SELECT count(*) AS scanned, max(key) AS last, total(isLive) AS count, total(isLive * bodyBytes) AS bytes,
+           total(isLive AND expireAt IS NOT NULL) AS expiring
+         FROM (SELECT key, bodyBytes, expireAt, coalesce(expireAt > ?, 1) AS isLive FROM rows
+           WHERE ${where} AND key NOT IN (SELECT value FROM json_each(?)) ORDER BY key LIMIT ?)`,
+        t,
+        ...bounds,
+        JSON.stringify(except),
+        left,
+      )
+      .one();
+    for (const total of ['count', 'bytes', 'expiring'] as const) tally[total] += found[total];
+    left -= found.scanned;
+    if (left === 0) return { ...tally, upTo: found.last };
+  }
+  return { ...tally, upTo: null };
+}
+
+/** The conditions on `key` that select the walk's entries: one for each length of a name, in order. */
+function* rangesOf(sql: SqlStorage, { namespace, prefix, after }: EntryWalk) {
   const ofNamespace = `k${namespace.length}:${namespace}`;
   const beyond = firstBeyond(prefix);
-  const found: WalkedRow[] = [];
   for (const length of lengthsIn(sql, ofNamespace, after ?? undefined)) {
     const from = `${ofNamespace}${length}:${prefix}`;
     // ";" is the character after ":".
     const to = beyond === null ? `${ofNamespace}${length};` : `${ofNamespace}${length}:${beyond}`;
     if (after !== null && compareTexts(after, to) >= 0) continue;
     const isBehind = after !== null && compareTexts(after, from) >= 0;
-    const rows = sql.exec(
-      `SELECT ${COLUMNS} FROM rows WHERE key ${isBehind ? '>' : '>='} ? AND key < ? ORDER BY key LIMIT ?`,
-      eagerBytes,
-      isBehind ? after : from,
-      to,
-      limit - found.length,
-    );
-    for (const columns of rows.raw<Columns>()) found.push(new StoredKvEntry(columns, readBody));
-    if (found.length === limit) break;
+    yield { where: `key ${isBehind ? '>' : '>='} ? AND key < ?`, bounds: [isBehind ? after : from, to] };
   }
-  return found;
 }
 
 /** Holds what the core needs of every row; the rest is computed on demand. */

@@ -29,6 +29,7 @@ import { ChangeStore } from './change-store.ts';
 import { ChunkTable } from './chunk-table.ts';
 import { DedupeTable } from './dedupe-table.ts';
 import { kvEntriesAfter, kvEntriesFrom } from './entries-after.ts';
+import { kvTallyByKey } from './entries-by-key.ts';
 import { EvictionRanks, RANKED_ROWS_MAX, type RankedRow } from './eviction-ranks.ts';
 import { readFact, writeFact } from './fact-table.ts';
 import { type HeadRow, headFromRow } from './head-row.ts';
@@ -234,6 +235,10 @@ export class SqliteStore implements ReplicaStore {
 
   entriesByKey(walk: EntryWalk): WalkedRow[] {
     return this.#rows.kvEntriesByKey(walk);
+  }
+
+  tallyByKey(walk: EntryWalk, t: number, except: readonly string[]) {
+    return kvTallyByKey(this.#sql, walk, t, except);
   }
 
   kvRowsAfter(after: string, limit: number): Row[] {

@@ -171,6 +171,8 @@ describe('the tables of rows', () => {
         pairsAfter: () => store.entriesAfter('n', 'key', 'key-3', 5),
         pairsByKey: () =>
           store.entriesByKey({ namespace: 'n', prefix: '', after: key, limit: 5, eagerBytes: 9 }),
+        tally: () =>
+          store.tallyByKey({ namespace: 'n', prefix: '', after: key, limit: 5, eagerBytes: 0 }, 0, []),
         snapshotPart: () => store.snapshotPart(null, 1),
         sweepChunks: () => store.write([{ type: 'sweepChunks', stagedBefore: 5 }]),
       };

@@ -215,7 +215,17 @@ export function everythingOf(store: ReplicaStore, ops: number): unknown {
     ),
     walked: ['', 'x'].flatMap((prefix) =>
       [null, kvEntryKey('n', 'x')].flatMap((after) =>
-        [2, 99].map((limit) => walkedOf(store, { namespace: 'n', prefix, after, limit, eagerBytes: 9 })),
+        [2, 99].map((limit) => {
+          const walk = { namespace: 'n', prefix, after, limit, eagerBytes: 9 };
+          const walked = walkedOf(store, walk);
+          const [first, second] = walked;
+          const except = first === undefined ? [] : [first.key];
+          return [
+            walked,
+            store.tallyByKey(walk, 0, []),
+            store.tallyByKey(walk, second?.expireAt ?? 0, except),
+          ];
+        }),
       ),
     ),
     dedupe: Array.from({ length: 7 }, (_, i) => store.dedupe(`r${i}.0`)),

@@ -9,9 +9,15 @@ import { readTime } from '../state/group-time.ts';
 import { appliedPosition } from '../state/log-position.ts';
 import { bodyBytes } from '../state/sizes.ts';
 import { reply, type Step } from '../state/step.ts';
-import type { WalkedRow } from '../state/store.ts';
-import { isLiveOrLocked } from '../transactions/intents.ts';
+import type { Tally, WalkedRow } from '../state/store.ts';
+import { hasIntents, isLiveOrLocked } from '../transactions/intents.ts';
 import { movedRefusal } from './moved.ts';
+
+interface Span {
+  readonly rows: WalkedRow[];
+  readonly tally?: Tally;
+  readonly upTo: string | null;
+}
 
 /** Any replica replies from what it has applied. The read before the first step made sure that this is fresh enough. */
 export function handleWalk(step: Step, id: number, query: WalkQuery): void {
@@ -26,27 +32,45 @@ export function handleWalk(step: Step, id: number, query: WalkQuery): void {
 }
 
 /** O(limit + rows in memory). */
-function spanOf(
-  { state, store }: Step,
-  query: WalkQuery,
-  t: number,
-): { rows: WalkedRow[]; upTo: string | null } {
-  const { namespace, prefix, after, limit, bytesMax } = query;
+function spanOf(step: Step, query: WalkQuery, t: number): Span {
+  const { namespace, prefix, after } = query;
+  const inMemory = new Map(
+    step.state.overlay.rows
+      .entries()
+      .filter(
+        ([key]) => isEntryUnder(key, namespace, prefix) && (after === null || compareTexts(key, after) > 0),
+      ),
+  );
+  const stored = storedSpanOf(step, query, t, inMemory);
+  const { rows, upTo } = stored;
+  for (const [key, variants] of inMemory) {
+    const row = variants.get('');
+    if (row && (upTo === null || compareTexts(key, upTo) <= 0))
+      rows.push({ ...row, bodyBytes: bodyBytes(row.value.body) });
+  }
+  return { ...stored, rows: rows.filter((row) => isLiveOrLocked(step, row, t)) };
+}
+
+/** The store counts much faster than it returns rows. But it knows neither of purges nor of intents. */
+function storedSpanOf(step: Step, query: WalkQuery, t: number, inMemory: ReadonlyMap<string, unknown>): Span {
+  const { state, store } = step;
+  const { limit, bytesMax, tallyLimit } = query;
+  const { tag, namespace } = store.invalidationCounts();
+  if (
+    tallyLimit !== undefined &&
+    tag + namespace + state.overlay.invalidations.size === 0 &&
+    !hasIntents(step)
+  ) {
+    const { upTo, ...tally } = store.tallyByKey({ ...query, limit: tallyLimit }, t, [...inMemory.keys()]);
+    return { rows: [], tally, upTo };
+  }
   const found = store.entriesByKey(query);
   const stored = found.slice(0, countRowsThatFit(found, bytesMax));
   const isAtEnd = found.length < limit && stored.length === found.length;
-  const upTo = isAtEnd ? null : (stored.at(-1)?.key ?? null);
-  const overlayRows = new Map<string, WalkedRow | null>();
-  for (const [key, variants] of state.overlay.rows) {
-    if (!isEntryUnder(key, namespace, prefix)) continue;
-    if (after !== null && compareTexts(key, after) <= 0) continue;
-    if (upTo !== null && compareTexts(key, upTo) > 0) continue;
-    const row = variants.get('') ?? null;
-    overlayRows.set(key, row === null ? null : { ...row, bodyBytes: bodyBytes(row.value.body) });
-  }
-  const rows = stored.filter(({ key }) => !overlayRows.has(key));
-  for (const row of overlayRows.values()) if (row !== null) rows.push(row);
-  return { rows: rows.filter((row) => isLiveOrLocked({ state, store }, row, t)), upTo };
+  return {
+    rows: stored.filter(({ key }) => !inMemory.has(key)),
+    upTo: isAtEnd ? null : (stored.at(-1)?.key ?? null),
+  };
 }
 
 /** How many of the rows have at most that many bytes together: at least one. */

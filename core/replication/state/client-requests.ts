@@ -14,7 +14,7 @@ import type {
   TransactionHome,
 } from './commands.ts';
 import type { LogPosition } from './log-position.ts';
-import type { ChangeList, EntryWalk, Row, WalkedRow } from './store.ts';
+import type { ChangeList, EntryWalk, Row, Tally, WalkedRow } from './store.ts';
 import type { Viewstamp } from './viewstamp.ts';
 
 export type ClientRequest =
@@ -166,6 +166,8 @@ export interface PageQuery {
 export interface WalkQuery extends EntryWalk {
   /** Most bytes of stored values together, unless there is only one; null = as many as come. */
   readonly bytesMax: number | null;
+  /** Set if the caller only counts: the replica may then reply with a `tally` of this many stored rows. */
+  readonly tallyLimit?: number | undefined;
 }
 
 export interface PageEntry {
@@ -267,6 +269,8 @@ export type ClientReply =
       readonly type: 'pairs';
       /** Their bodies must be read before the next await. */
       readonly rows: readonly WalkedRow[];
+      /** The entries of the range that are not among `rows`. */
+      readonly tally?: Tally;
       /** The rows are complete up to this entry key; null if there are no more. */
       readonly upTo: string | null;
       /** The group's time now (`readTime`). */

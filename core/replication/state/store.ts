@@ -289,6 +289,8 @@ export interface ReplicaStore {
    * Like `entriesAfter`, but in the order of the entries' full keys, of which `after` is one. Stores do this faster.
    */
   entriesByKey(walk: EntryWalk): WalkedRow[];
+  /** Counts the same rows, without the keys in `except`. Rows that have expired by `t` count only towards the limit. */
+  tallyByKey(walk: EntryWalk, t: number, except: readonly string[]): Tally & { readonly upTo: string | null };
   /** Up to `limit` key-value rows of any namespace with keys from `from` on, in the order of the keys. */
   entriesFrom(from: string, limit: number): RowHead[];
   /** Up to `limit` key-value rows of any namespace, in the order of their keys, after the key `after`. */
@@ -308,6 +310,14 @@ export interface EntryWalk {
   readonly limit: number;
   /** Values up to this size are read at once, others only if they are needed. */
   readonly eagerBytes: number;
+}
+
+export interface Tally {
+  readonly count: number;
+  /** Of the values. */
+  readonly bytes: number;
+  /** How many of the entries have a TTL. */
+  readonly expiring: number;
 }
 
 export type Write =

@@ -4,10 +4,10 @@
 import { INTEGER_BYTES_MAX, parseStoredInteger } from '../../../core/replication/apply/apply-increment.ts';
 import type { ReadRequirement } from '../../../core/replication/client/read-level.ts';
 import type { WalkQuery } from '../../../core/replication/state/client-requests.ts';
-import type { WalkedRow } from '../../../core/replication/state/store.ts';
+import type { Tally, WalkedRow } from '../../../core/replication/state/store.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import { nameOf } from '../../../core/sharding/entry-key.ts';
-import { type FoldedEntry, ReducerFailure } from '../../../core/sharding/fold-entries.ts';
+import { emptyTotals, type FoldedEntry, ReducerFailure } from '../../../core/sharding/fold-entries.ts';
 import { REDUCERS } from '../../../core/sharding/reducers.ts';
 import { sleep } from '../../../runtime/waiting.ts';
 import type { KvFolded, KvFoldRequest, ReplicaRefusal } from '../../interfaces/shard-replica.ts';
@@ -26,6 +26,8 @@ const TURN_ENTRIES = 128;
  * overtake it would last until all are gone.
  */
 const DEAD_TURN_ENTRIES = 2_048;
+/** Entries per turn if the store only counts them. */
+const TALLY_TURN_ENTRIES = 2_048;
 /** Bytes of values per turn, if the user's reducers read them. */
 const TURN_BYTES = 128 * 1024;
 const TURNS_MAX = 64;
@@ -34,6 +36,8 @@ const TURNS_MAX = 64;
  * as the removal of purged rows, so their number does not limit the time.
  */
 const CALL_MS_MAX = 500;
+
+type Add = (rows: readonly WalkedRow[], tally: Tally | undefined) => void;
 
 interface Span {
   readonly type: 'span';
@@ -49,13 +53,15 @@ export async function foldKv(
 ): Promise<KvFolded | ReplicaRefusal> {
   try {
     const totals = REDUCERS.foldFor(fold);
-    const add = (rows: readonly WalkedRow[]): void => {
+    const add: Add = (rows, tally) => {
+      if (tally?.count) totals.merge({ groups: [{ ...emptyTotals(''), ...tally }], hasMore: false });
       for (const row of rows) totals.add(new WalkedEntry(row, fold.integers, readChunk));
     };
     const needsValues = fold.reducers.length > 0;
     const eagerBytes = needsValues ? TURN_BYTES / TURN_ENTRIES : fold.integers ? INTEGER_BYTES_MAX : 0;
     const bytesMax = needsValues ? TURN_BYTES : null;
-    const options = { namespace, prefix, after, limit: TURN_ENTRIES, eagerBytes, bytesMax };
+    const tallyLimit = eagerBytes === 0 && fold.groupBy === null ? TALLY_TURN_ENTRIES : undefined;
+    const options = { namespace, prefix, after, limit: TURN_ENTRIES, eagerBytes, bytesMax, tallyLimit };
     const endAt = Date.now() + CALL_MS_MAX;
     let span = await afterRead(replica, need, options, () => walk(replica, options, add));
     for (let turn = 1; span.type === 'span' && span.upTo !== null && turn < TURNS_MAX; turn++) {
@@ -97,11 +103,7 @@ async function afterRead<T>(
 }
 
 /** Scans one slice. `add` gets the rows synchronously, before any write can change them. */
-function walk(
-  replica: RunningReplica,
-  options: WalkQuery,
-  add: (rows: readonly WalkedRow[]) => void,
-): Promise<Span | ReplicaRefusal> {
+function walk(replica: RunningReplica, options: WalkQuery, add: Add): Promise<Span | ReplicaRefusal> {
   return new Promise((resolve, reject) => {
     replica.requestThen({ type: 'walk', ...options }, (outcome) => {
       try {
@@ -109,9 +111,9 @@ function walk(
           resolve(refusalOf(outcome));
           return;
         }
-        const { rows, upTo, bookmark } = outcome.reply;
-        add(rows);
-        resolve({ type: 'span', upTo, isMostlyDead: rows.length < options.limit / 2, bookmark });
+        const { rows, tally, upTo, bookmark } = outcome.reply;
+        add(rows, tally);
+        resolve({ type: 'span', upTo, isMostlyDead: !tally && rows.length < options.limit / 2, bookmark });
       } catch (error) {
         reject(error);
       }

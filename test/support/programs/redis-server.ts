@@ -73,7 +73,7 @@ export async function wireClient(address: { path: string } | { port: number }): 
       waiting.shift()?.(read.reply);
     }
   });
-  return {
+  const client: WireClient = {
     call(args) {
       const bytes = args.map(binaryOf);
       const request = bytes.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join('');
@@ -82,12 +82,13 @@ export async function wireClient(address: { path: string } | { port: number }): 
     },
     pipeline(commands) {
       socket.cork();
-      const replies = commands.map(this.call);
+      const replies = commands.map(client.call);
       socket.uncork();
       return Promise.all(replies);
     },
     close: () => socket.destroy(),
   };
+  return client;
 }
 
 /** Returns null if the reply is incomplete. */

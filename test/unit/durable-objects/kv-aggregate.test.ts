@@ -7,7 +7,8 @@ import { RunningReplica } from '../../../durable-objects/shard-replica/replicati
 import { put, Solo } from '../../support/replication/solo.ts';
 
 const KEYS = 1_000;
-const fold = { groupBy: null, after: null, limit: 1, integers: false, reducers: [] };
+/** With `integers`, every row is read. */
+const fold = { groupBy: null, after: null, limit: 1, integers: true, reducers: [] };
 
 it.for([
   { turnMs: 0, live: KEYS, calls: 1 },

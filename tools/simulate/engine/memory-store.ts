@@ -324,6 +324,19 @@ export class MemoryStore implements ReplicaStore {
       .map((row) => ({ ...row, bodyBytes: bodyBytes(row.value.body) }));
   }
 
+  tallyByKey(walk: EntryWalk, t: number, except: readonly string[]) {
+    const scanned = this.entriesByKey({ ...walk, limit: Infinity })
+      .filter(({ key }) => !except.includes(key))
+      .slice(0, walk.limit);
+    const live = scanned.filter(({ expireAt }) => expireAt === null || expireAt > t);
+    return {
+      count: live.length,
+      bytes: live.reduce((sum, row) => sum + row.bodyBytes, 0),
+      expiring: live.filter(({ expireAt }) => expireAt !== null).length,
+      upTo: scanned[walk.limit - 1]?.key ?? null,
+    };
+  }
+
   kvRowsAfter(after: string, limit: number): Row[] {
     return this.entriesFrom(after, Infinity)
       .filter(({ key }) => key !== after)

@@ -7,19 +7,19 @@ export const WALK_MUTANTS: readonly Mutant[] = [
   {
     name: 'entries on disk and in memory count twice',
     file: WALK,
-    find: 'stored.filter(({ key }) => !overlayRows.has(key))',
+    find: 'stored.filter(({ key }) => !inMemory.has(key))',
     replace: '[...stored]',
   },
   {
     name: 'entries in memory count in each step',
     file: WALK,
-    find: 'if (upTo !== null && compareTexts(key, upTo) > 0) continue;',
+    find: ' && (upTo === null || compareTexts(key, upTo) <= 0)',
     replace: '',
   },
   {
     name: 'entries that were purged count',
     file: WALK,
-    find: 'isLiveOrLocked({ state, store }, row, t)',
+    find: 'isLiveOrLocked(step, row, t)',
     replace: 'row.expireAt === null || row.expireAt > t',
   },
 ];

@@ -1,5 +1,6 @@
 // A walk through the entries of a namespace, step by step, while others write.
 import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../../../core/random.ts';
 import { kvEntryKey, nameOf } from '../../../../../core/sharding/entry-key.ts';
 import { compareTexts } from '../../../../../core/sharding/text-order.ts';
 import { put, Solo, text } from '../../../../support/replication/solo.ts';
@@ -89,6 +90,48 @@ describe('a walk', () => {
     const first = walk(group, { bytesMax: 250 });
     expect(first.names).toEqual(['a', 'b']);
     expect(walk(group, { after: first.upTo, bytesMax: 1 })).toEqual({ names: ['c'], upTo: null });
+  });
+
+  it('counts the same entries with a tally, also those in memory and after a purge', () => {
+    const random = seededRandom(1);
+    const below = (limit: number) => Math.floor(random.next() * limit);
+    const totalsOf = (group: Solo, tallyLimit?: number) => {
+      const totals = { count: 0, bytes: 0, expiring: 0 };
+      const query = { namespace: 'ns', prefix: '', limit: 5, eagerBytes: 0, bytesMax: null, tallyLimit };
+      let [after, tallied]: [string | null, number] = [null, 0];
+      do {
+        const reply = group.request({ type: 'walk', ...query, after });
+        if (reply?.type !== 'pairs') throw new Error(`No entries, but ${reply?.type}`);
+        const ofRows = reply.rows.map((row) => ({
+          count: 1,
+          bytes: row.bodyBytes,
+          expiring: row.expireAt ? 1 : 0,
+        }));
+        for (const part of [...ofRows, reply.tally ?? []].flat())
+          for (const name of ['count', 'bytes', 'expiring'] as const) totals[name] += part[name];
+        [after, tallied] = [reply.upTo, tallied + (reply.tally?.count ?? 0)];
+      } while (after !== null);
+      return { totals, tallied };
+    };
+    for (const selector of [
+      { type: 'tag', tag: 't' },
+      { type: 'namespace', namespace: 'ns' },
+    ] as const) {
+      const group = new Solo({ limits: { overlayOpsMax: 7 } });
+      for (let i = 0; i < 150; i++) {
+        const key = kvEntryKey(below(5) === 0 ? 'other' : 'ns', `${below(30)}`);
+        const options = {
+          value: text('x', below(9)),
+          ttlMs: below(2) ? 50 : null,
+          tags: below(2) ? ['t'] : [],
+        };
+        group.command(below(4) === 0 ? { type: 'delete', key, condition: null } : put(key, 'x', options));
+        group.now += below(5);
+        if (i === 120) expect(totalsOf(group, 3).tallied).toBeGreaterThan(5);
+        if (i === 120) group.command({ type: 'purge', selector });
+        expect(totalsOf(group, 3).totals).toEqual(totalsOf(group).totals);
+      }
+    }
   });
 
   it('does not begin at a replica whose rows are a mix of two states', () => {
