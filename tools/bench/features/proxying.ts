@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
+import { watchMemory } from '../harness/process-usage.ts';
 import { sampleSite } from '../harness/sample-site.ts';
 import { BARE, type Feature, ROUNDEL, type Side, type Stage } from './feature.ts';
 import { ETAG, EVENT, type Exchange, page, type Server, send, serialOf } from './requests.ts';
@@ -9,6 +10,7 @@ import { ETAG, EVENT, type Exchange, page, type Server, send, serialOf } from '.
 const NGINX_UPGRADE = `location /socket { proxy_pass http://cached; proxy_cache off;
   proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade; }`;
 const LONG = { input: 'bytes', small: 1_000_000, quickSmall: 250_000, atOnce: 1 };
+const HUGE_BYTES = 2 ** 30;
 
 async function site(stage: Stage): Promise<Server> {
   const { pools } = sampleSite(await stage.origin());
@@ -39,6 +41,22 @@ const proxied = (name: string, exchange: (size: number) => Exchange, more?: Part
   sides: async (stage, size) => proxies(stage, await site(stage), exchange(size)),
   ...more,
 });
+
+/** A proxy that holds a body in memory grows by its size, whereas garbage that awaits collection stays well below. */
+const streamed = (name: string, exchange: (size: number) => Exchange) =>
+  proxied(name, exchange, {
+    ...LONG,
+    async sides(stage, size) {
+      const own = await site(stage);
+      await stage.once(`memory of ${name}`, async () => {
+        const watch = watchMemory(own.pid);
+        await send(own.url, exchange(HUGE_BYTES));
+        const grown = watch.stop() ?? 0;
+        assert(grown < HUGE_BYTES / 4, `a body of ${HUGE_BYTES} bytes took ${grown} bytes of memory`);
+      });
+      return proxies(stage, own, exchange(size));
+    },
+  });
 
 const write = (method: string) => (sends: number) => ({ ...page('plain', 10), method, sends });
 const numbered = (count: number) => Array.from({ length: count }, (_, n) => [`x-${n}`, `value-${n}`]);
@@ -100,15 +118,14 @@ export const PROXYING: readonly Feature[] = [
     }),
     { input: 'cookies', small: 2 },
   ),
-  proxied('upload', write('PUT'), LONG),
-  proxied(
-    'upload-chunked',
-    (size) => ({ ...write('PUT')(size), headers: { 'transfer-encoding': 'chunked' } }),
-    LONG,
-  ),
-  proxied('download', (size) => page('plain', size), LONG),
-  proxied('download-too-large-to-cache', (size) => page('cached/large', size), LONG),
-  proxied('download-grows-too-large', (size) => page('cached/chunked', size), LONG),
+  streamed('upload', write('PUT')),
+  streamed('upload-chunked', (size) => ({
+    ...write('PUT')(size),
+    headers: { 'transfer-encoding': 'chunked' },
+  })),
+  streamed('download', (size) => page('plain', size)),
+  streamed('download-too-large-to-cache', (size) => page('cached/large', size)),
+  streamed('download-grows-too-large', (size) => page('cached/chunked', size)),
   proxied('event-stream', (count) => ({ path: `/events/${count}`, bytes: count * EVENT.length }), {
     input: 'events',
     small: 1,
