@@ -3,6 +3,7 @@
 // them, for up to a second, before the client gets its response.
 import { outageGraceMs } from '../../core/cache/memory/outage-grace.ts';
 import type { Config } from '../../core/config/schema/schema.ts';
+import type { UrlUse } from '../../core/replication/state/client-requests.ts';
 import { BOUND_MS } from '../../core/replication/state/limits.ts';
 import type { Viewstamp } from '../../core/replication/state/viewstamp.ts';
 import { type Background, within } from '../../runtime/waiting.ts';
@@ -40,22 +41,21 @@ export async function evictInAllProcesses(edge: Edge, purged: PeerPurge): Promis
   return (await within(Promise.all(notified), PEER_TIMEOUT_MS))?.every(Boolean) ?? false;
 }
 
-/** The same for the URL of a write. `isCopyless`: its shard knows of no usable copy. */
+/** The same for the URL of a write, but the peers are called only if they may have a copy. */
 export async function evictWrittenUrl(
   edge: Edge,
-  purged: PeerPurge,
-  isCopyless: boolean,
+  key: string,
+  position: Omit<PeerPurge, 'keys'>,
+  use: UrlUse | undefined,
   { routes }: Pick<Config, 'routes'>,
 ): Promise<void> {
   const { announcedPurges } = edge;
-  const { ownersSince = 0 } = purged;
-  const mayHaveCopies =
-    !isCopyless ||
-    announcedPurges.mayPeersHaveUnknownCopies(ownersSince, edge.now()) ||
-    // A grace period outlasts what the shard knows.
-    routes.some(({ cache }) => outageGraceMs(cache) > 0);
-  if (!mayHaveCopies) evictLocally(edge, purged);
-  else if (await evictInAllProcesses(edge, purged)) announcedPurges.recordAnnounced(ownersSince);
+  const [purged, sentAt] = [{ ...position, keys: [key] }, edge.now()];
+  // A grace period outlasts what the shard knows.
+  const isCopyless = use?.isCopyless && routes.every(({ cache }) => outageGraceMs(cache) === 0);
+  const purge = { key, ownersSince: position.ownersSince ?? 0, lastUse: use?.lastUse, isCopyless };
+  if (!announcedPurges.isNeeded(purge, sentAt)) evictLocally(edge, purged);
+  else if (await evictInAllProcesses(edge, purged)) announcedPurges.record(purge, sentAt);
 }
 
 /** Call it before a fetch that other requests may reuse, although its shard has not granted a lease. */

@@ -1,22 +1,37 @@
-// Decides whether a self-hosted process must tell its peers of a write's purge, although the shard knows of no copy of
-// the URL (core/replication/state/url-uses.ts). The shard cannot know of fetches without a lease, so a process notifies
-// its peers while it makes some. Nor can it know of copies from before a resize, so each shard map is announced once.
+// Decides whether a self-hosted process must tell its peers of a write's purge. It need not if the shard knows of no copy
+// of the URL, or if the peers have been told since the URL was last used (core/replication/state/url-uses.ts).
+//
+// The shard cannot know of fetches without a lease, so a process notifies its peers while it makes some. Nor can it know of
+// copies from before a resize, so each shard map is announced once.
+import { setBounded } from '../../support/collections/set-bounded.ts';
 
+const URLS_MAX = 512;
 const NOTICE_EVERY_MS = 1_000;
 
+export interface WritePurge {
+  readonly key: string;
+  /** Of the shard map that the purge has used. */
+  readonly ownersSince: number;
+  /** As the shard has reported them, if it has. */
+  readonly lastUse?: string | undefined;
+  readonly isCopyless?: boolean | undefined;
+}
+
 export class AnnouncedPurges {
+  readonly #lastUses = new Map<string, string | undefined>();
   #ownersSince = 0;
   #trustedFrom = Number.NEGATIVE_INFINITY;
   #noticeSentAt = Number.NEGATIVE_INFINITY;
 
-  /** `ownersSince` is that of the shard map that the purge has used. */
-  mayPeersHaveUnknownCopies(ownersSince: number, nowMs: number): boolean {
-    return ownersSince > this.#ownersSince || nowMs < this.#trustedFrom;
+  isNeeded({ key, ownersSince, lastUse, isCopyless }: WritePurge, nowMs: number): boolean {
+    if (lastUse === undefined || ownersSince > this.#ownersSince || nowMs < this.#trustedFrom) return true;
+    return !isCopyless && this.#lastUses.get(key) !== lastUse;
   }
 
-  /** Call it when every peer has confirmed a purge. */
-  recordAnnounced(ownersSince: number): void {
+  /** Call it when every peer has confirmed the announcement that was sent at `sentAt`. */
+  record({ key, ownersSince, lastUse }: WritePurge, sentAt: number): void {
     this.#ownersSince = Math.max(this.#ownersSince, ownersSince);
+    if (sentAt >= this.#trustedFrom) setBounded(this.#lastUses, key, lastUse, URLS_MAX);
   }
 
   /** Call it when this process fetches without a lease. True if the peers must be notified. */
@@ -29,5 +44,6 @@ export class AnnouncedPurges {
   /** Further fetches may begin until the next notice is overdue, and each is reused for up to `reuseMs`. */
   recordNotice(nowMs: number, reuseMs: number): void {
     this.#trustedFrom = nowMs + 2 * NOTICE_EVERY_MS + reuseMs;
+    this.#lastUses.clear();
   }
 }

@@ -18,7 +18,7 @@ import { primaryOf } from '../state/quorum.ts';
 import { isMajorityLost, isNormal, isPrimarySuspected, nextRound } from '../state/replica-predicates.ts';
 import { visibilityOf } from '../state/row-visibility.ts';
 import { reply, type Step } from '../state/step.ts';
-import { isCopyless } from '../state/url-uses.ts';
+import { describeUse } from '../state/url-uses.ts';
 import { LOCKED } from '../transactions/held.ts';
 import { readMeetsIntent } from '../transactions/intents.ts';
 import { ageMsOf, isWithinBound, latestTime } from './freshness.ts';
@@ -119,7 +119,7 @@ function needlessPurge(step: Step, primary: PrimaryState, key: string): ClientRe
       bookmark: appliedPosition(step.state),
       limitMs,
       isRepeat: true,
-      isCopyless: isCopyless(step, primary, key, limitMs),
+      use: describeUse(step, primary, key, limitMs),
     }
   );
 }

@@ -223,6 +223,14 @@ export interface BatchPosition {
   readonly equalBefore: number;
 }
 
+/** What the primary knows of a purged URL (url-uses.ts). */
+export interface UrlUse {
+  /** Changes whenever a token is issued for the URL, or one of its rows is removed. */
+  readonly lastUse: string;
+  /** No edge can have a usable copy of the URL from this group. */
+  readonly isCopyless: boolean;
+}
+
 export type ClientReply =
   | {
       readonly type: 'result';
@@ -232,8 +240,8 @@ export type ClientReply =
       readonly limitMs: number;
       /** True if the request id was seen before, and `result` is the original result; or if a purge was needless. */
       readonly isRepeat?: boolean | undefined;
-      /** Only for the purge after a write: no edge can have a usable copy of the URL from this group (url-uses.ts). */
-      readonly isCopyless?: boolean | undefined;
+      /** Only for the purge after a write. */
+      readonly use?: UrlUse | undefined;
       /** Only for a fill that was stored: the caller may keep it like a row that it read here. */
       readonly copy?: CacheValidity | undefined;
     }

@@ -216,8 +216,8 @@ export interface PrimaryState {
   readonly failedFetches: Map<string, FailedFetch>;
   /** By the hash of a key, and of a key and variant; oldest first. */
   readonly lastFills: Map<number, LastFill>;
-  /** By a hash of the key: the position of its newest fill token, and the time of its last use (url-uses.ts). */
-  readonly urlUses: Map<number, { readonly tokenOp: number; readonly at: number }>;
+  /** By a hash of the key: the position of its newest fill token, the time of its last use, and the count of uses (url-uses.ts). */
+  readonly urlUses: Map<number, { readonly tokenOp: number; readonly at: number; readonly count: number }>;
   tookOfficeAt: number;
   /** By pool. */
   readonly origins: Map<string, OriginProgress>;

@@ -5,6 +5,7 @@
 //
 // Only this instance knows which tokens it has issued. So it assumes that every URL was used just before it took office.
 import { hashKey } from '../../ring/key-hash.ts';
+import type { UrlUse } from './client-requests.ts';
 import type { LogItem } from './log-entry.ts';
 import { readRowHeads, readTombstone } from './overlay.ts';
 import type { PrimaryState } from './primary-state.ts';
@@ -21,8 +22,8 @@ const slotOf = (key: string): number => hashKey(key) % SLOTS;
 /** Call it when a fill token is issued for the URL, or one of its rows is removed. */
 export function recordUse({ state, nowMs }: Step, { urlUses }: PrimaryState, key: string, isToken: boolean) {
   const slot = slotOf(key);
-  const tokenOp = isToken ? state.log.last.op : (urlUses.get(slot)?.tokenOp ?? 0);
-  urlUses.set(slot, { tokenOp, at: nowMs });
+  const { tokenOp = 0, count = 0 } = urlUses.get(slot) ?? {};
+  urlUses.set(slot, { tokenOp: isToken ? state.log.last.op : tokenOp, at: nowMs, count: count + 1 });
 }
 
 /** Null for other commands. An operator's purge is always logged, since it must also reach the copies of lost rows. */
@@ -45,8 +46,16 @@ export function isPurgeNeedless({ state, store }: Step, primary: PrimaryState, k
   return refusesAll && readRowHeads(overlay, store, key).length === 0;
 }
 
-/** Call it for a URL without a row. True if it has not been used within `boundMs`, the longest that a copy lasts. */
-export function isCopyless({ nowMs }: Step, primary: PrimaryState, key: string, boundMs: number): boolean {
-  const usedAt = primary.urlUses.get(slotOf(key))?.at ?? primary.tookOfficeAt;
-  return nowMs - usedAt > strictAfterMs(boundMs);
+/** For the reply to the purge of a URL, which has no row now. `boundMs`: the longest that a copy lasts. */
+export function describeUse(
+  { state, nowMs }: Step,
+  primary: PrimaryState,
+  key: string,
+  boundMs: number,
+): UrlUse {
+  const { at = primary.tookOfficeAt, count = 0 } = primary.urlUses.get(slotOf(key)) ?? {};
+  return {
+    lastUse: `${state.nonce}.${state.view}.${count}`,
+    isCopyless: nowMs - at > strictAfterMs(boundMs),
+  };
 }

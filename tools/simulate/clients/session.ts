@@ -283,7 +283,7 @@ export class Session {
         for (const [i, observed] of batch.entries()) {
           const reply = outcome.replies[i];
           if (reply?.type !== 'result') throw new Error(`A command got the reply "${reply?.type}"`);
-          const { result, bookmark, isCopyless } = reply;
+          const { result, bookmark, use } = reply;
           const { command } = observed;
           const isRepeatedPurge =
             reply.isRepeat && command.type === 'purge' && command.selector.type === 'url' && !command.soft;
@@ -293,7 +293,7 @@ export class Session {
             result,
             bookmark,
             isRepeatedPurge,
-            isCopyless,
+            isCopyless: use?.isCopyless,
           });
           this.trace(
             () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,

@@ -36,8 +36,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: "copies of an earlier primary's rows are forgotten",
     file: 'core/replication/state/url-uses.ts',
-    find: '?? primary.tookOfficeAt',
-    replace: '?? -Infinity',
+    find: 'at = primary.tookOfficeAt',
+    replace: 'at = -Infinity',
   },
   {
     name: 'purge acknowledged after a partial fan-out',

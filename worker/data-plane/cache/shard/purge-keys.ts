@@ -34,8 +34,8 @@ export async function purgeKeys(
     const command = { type: 'purge', selector: { type: 'url', key } } as const;
     const outcome = await edge.shards.cache.write(snapshot.shardMap, key, edge.newRequestId(), command);
     if (outcome.type === 'result') unconfirmed.delete(key);
-    const isCopyless = outcome.type === 'result' && outcome.isCopyless === true;
-    await evictWrittenUrl(edge, { keys: [key], ...positionOf(ctx, outcome) }, isCopyless, snapshot.config);
+    const use = outcome.type === 'result' ? outcome.use : undefined;
+    await evictWrittenUrl(edge, key, positionOf(ctx, outcome), use, snapshot.config);
     return outcome.type === 'result';
   });
   // Tagged responses may be in every shard, so the coordinator purges them.

@@ -92,10 +92,26 @@ it.each<[string, (solo: Solo) => unknown]>([
   const isCopylessAfter = (ms: number) => {
     solo.now += ms;
     const reply = solo.request({ type: 'command', reqId: `at ${solo.now}`, command: purge() });
-    return reply?.type === 'result' && reply.isCopyless;
+    return reply?.type === 'result' && reply.use?.isCopyless;
   };
   expect(isCopylessAfter(2 * BOUND_MS)).toBe(true);
   solo.now += 1;
   use(solo);
   expect([0, strictAfterMs(BOUND_MS), 1].map(isCopylessAfter)).toEqual([false, false, true]);
+});
+
+it.each<[string, (solo: Solo) => unknown]>([
+  ['a restart', (solo) => solo.boot()],
+  ['a token', (solo) => solo.takeToken(KEY)],
+  ['a stored response', store],
+])('names the same last use in each reply, until %s', (_, use) => {
+  const solo = new Solo();
+  const lastUse = (reqId: string) => {
+    const reply = solo.request({ type: 'command', reqId, command: purge() });
+    return reply?.type === 'result' && reply.use?.lastUse;
+  };
+  const before = ['a', 'b'].map(lastUse);
+  use(solo);
+  const after = ['c', 'd'].map(lastUse);
+  expect([before, after, [...before, ...after]].map((uses) => new Set(uses).size)).toEqual([1, 1, 2]);
 });
