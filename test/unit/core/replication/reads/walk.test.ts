@@ -129,7 +129,10 @@ describe('a walk', () => {
         group.now += below(5);
         if (i === 120) expect(totalsOf(group, 3).tallied).toBeGreaterThan(5);
         if (i === 120) group.command({ type: 'purge', selector });
-        expect(totalsOf(group, 3).totals).toEqual(totalsOf(group).totals);
+        const { totals } = totalsOf(group, 3);
+        expect(totals).toEqual(totalsOf(group).totals);
+        const keys = Array.from({ length: 30 }, (_, n) => kvEntryKey('ns', `${n}`));
+        expect(keys.flatMap((one) => group.metas(one))).toHaveLength(totals.count);
       }
     }
   });
