@@ -2,9 +2,9 @@
 // the package.json of a release branch has no devDependencies; a test compares the two.
 
 export const TOOLS = {
-  '@cloudflare/workers-types': '5.20270101.1',
-  miniflare: '5.20261225.1',
+  '@cloudflare/workers-types': '5.20270106.1',
+  miniflare: '5.20261225.2',
   typescript: '7.1.2',
   vitest: '5.1.2',
-  wrangler: '4.178.0',
+  wrangler: '4.180.0',
 };
