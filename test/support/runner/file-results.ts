@@ -10,6 +10,9 @@ export interface FileResult {
   readonly isRealTime: boolean;
   readonly seconds: number;
   readonly firstFailure: string | null;
+  /** The full names of its tests. */
+  readonly failed: readonly string[];
+  readonly passed: readonly string[];
 }
 
 export interface Totals {
@@ -49,12 +52,16 @@ function firstFailureOf(module: TestModule, unhandledErrors: readonly Serialized
 export function resultOf(module: TestModule, unhandledErrors: readonly SerializedError[]): FileResult {
   const { moduleId, project } = module;
   const { collectDuration, duration } = module.diagnostic();
+  const namesOf = (state: 'failed' | 'passed') =>
+    [...module.children.allTests(state)].map(({ fullName }) => fullName);
   return {
     file: relative(project.vitest.config.root, moduleId).replaceAll(sep, '/'),
     project: project.name,
     isRealTime: runsInRealTime(project.name, moduleId),
     seconds: (collectDuration + duration) / 1_000,
     firstFailure: firstFailureOf(module, unhandledErrors),
+    failed: namesOf('failed'),
+    passed: namesOf('passed'),
   };
 }
 

@@ -57,6 +57,12 @@ function whyFinal(results: readonly PartResult[]): string | null {
   return failedFiles(results).length > RERUN_FILES_MAX ? `more than ${RERUN_FILES_MAX} files failed` : null;
 }
 
+/** A rerun clears a failure only if it has run what failed. After a failed hook, any test that passes shows that. */
+function isSkippedIn(rerun: PartResult, { file, project, failed }: FileResult): boolean {
+  const { passed = [] } = rerun.files.find((again) => again.file === file && again.project === project) ?? {};
+  return passed.length === 0 || failed.some((name) => !passed.includes(name));
+}
+
 const describeFailure = ({ file, project, firstFailure }: FileResult) =>
   `${file} (${project}): ${firstFailure}`;
 
@@ -87,10 +93,9 @@ export async function runParts(
   for (const result of results) {
     if (finalReason !== null || result.failures.length === 0) continue;
     const { name, command } = result.part;
-    reruns.set(
-      result,
-      await runPart({ name: `rerun of ${name}`, command, selection: failedFiles([result]) }, cwd),
-    );
+    const rerun = await runPart({ name: `rerun of ${name}`, command, selection: failedFiles([result]) }, cwd);
+    const skipped = result.failures.filter((failure) => isSkippedIn(rerun, failure));
+    reruns.set(result, { ...rerun, failures: [...rerun.failures, ...skipped] });
   }
 
   console.log('');

@@ -15,6 +15,8 @@ it('adds up the parts of a file, and keeps the times of a project that has not r
     project: 'e2e',
     isRealTime: true,
     firstFailure: null,
+    failed: [],
+    passed: [],
   });
   recordFileTimes(root, [result('b', 1.4), result('a', 2), result('b', 1.4), result('quick', 0.2)]);
   expect(readFileTimes(root)).toEqual({ cluster: { x: 90 }, e2e: { a: 2, b: 3 } });

@@ -61,6 +61,20 @@ it('fails for a real-time file that fails twice, and tells it from a flaky one',
   });
 });
 
+it.each([
+  ["it('adds', () => {}); it('races', { skip: !isFirstRun }, () => { throw new Error('lost'); });", 'races'],
+  [
+    "beforeAll(() => { if (isFirstRun) throw new Error('lost'); }); it('adds', { skip: !isFirstRun }, () => {});",
+    'import or hook',
+  ],
+])('fails for a test that is skipped on its rerun: %s', (source, where) => {
+  expect(run({ 'e2e/a': planted(source) })).toMatchObject({
+    status: 1,
+    verdicts: [`FAILED e2e/a.test.mjs (e2e): ${where}: lost`],
+    runs: 'a a',
+  });
+});
+
 it('fails at once for a deterministic file, although a rerun would pass', () => {
   expect(run({ a: FLAKE, 'e2e/b': SOUND })).toMatchObject({
     status: 1,
