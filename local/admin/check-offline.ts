@@ -15,6 +15,7 @@ import { passWarnings } from './connection.ts';
 import type { FieldErrors } from './failure.ts';
 import { type Output, show } from './inspect.ts';
 import { bundlingProblems, isInBuild, unreachableFromCloudflare } from './project-checks.ts';
+import { upgradeNotice } from './upgrade-notice.ts';
 
 interface Checked {
   readonly errors: FieldErrors;
@@ -24,20 +25,20 @@ interface Checked {
 
 /** Whether the file is valid. */
 export function checkOffline(output: Output, file: string): boolean {
-  const { errors, warnings, notChecked = [] } = check(file);
+  const bytes = contentOf(file);
+  const { errors, warnings, notChecked = [] } = check(file, bytes);
   const valid = errors.length === 0;
-  const result = { valid, errors, warnings, offline: true, notChecked };
+  const upgrade = upgradeNotice(parseFile(bytes).value);
+  const result = { valid, errors, warnings, offline: true, notChecked, ...upgrade.field };
   passWarnings(result, output.warn);
-  show(output, result, () =>
-    valid
-      ? `${plain(file)} is valid\nNot checked without an edge:${notChecked.map((what) => `\n  ${what}`).join('')}\n`
-      : `${plain(file)} is not valid:${faultLines(errors)}\n`,
-  );
+  const verdict = valid
+    ? `is valid\nNot checked without an edge:${notChecked.map((what) => `\n  ${what}`).join('')}`
+    : `is not valid:${faultLines(errors)}`;
+  show(output, result, () => `${plain(file)} ${verdict}\n${upgrade.text}`);
   return valid;
 }
 
-function check(file: string): Checked {
-  const bytes = contentOf(file);
+function check(file: string, bytes: Uint8Array): Checked {
   const read = parseFile(bytes);
   if (read.errors.length > 0) return { errors: read.errors };
   const saved = asSavedVersion(read.value);

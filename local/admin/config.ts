@@ -35,7 +35,10 @@ export async function tryConfig({ api, output }: Cli, file: string, withDiff: bo
   });
   if (trial.valid)
     for (const { path, message } of bundlingProblems(file, content)) output.warn(path, message);
-  show(output, trial, () => trialText(trial, file, withDiff));
+  const upgrade = (await import('./upgrade-notice.ts')).upgradeNotice(
+    withDiff ? null : parseFile(content).value,
+  );
+  show(output, { ...trial, ...upgrade.field }, () => trialText(trial, file, withDiff) + upgrade.text);
   return trial.valid;
 }
 

@@ -148,6 +148,22 @@ describe('config check without an edge', () => {
     );
   });
 
+  it('lists the upgrade steps of a file from the last release, as the edge does', async () => {
+    const path = file(
+      site([A], { cache: { enabled: true, sessionCookies: ['@common'], graceSeconds: 300 } }),
+    );
+    const runs = [
+      (...flags: string[]) => runAdmin('config', 'check', path, '--offline', ...flags),
+      (...flags: string[]) => roundel('config', 'check', path, ...flags),
+    ];
+    for (const run of runs) {
+      expect(await run()).toMatchObject({ status: 0, stdout: expect.stringContaining('#the-grace-period') });
+      expect(JSON.parse((await run('--json')).stdout).upgradeSteps).toMatchObject([
+        { section: 'the-grace-period' },
+      ]);
+    }
+  });
+
   it('leaves to the edge whether a secret exists', async () => {
     const path = file(site([A], { request: { setHeaders: { 'x-key': { secret: 'MISSING' } } } }));
     expect(await runAdmin('config', 'check', path, '--offline')).toMatchObject({
