@@ -51,9 +51,8 @@ export async function evictWrittenUrl(
 ): Promise<void> {
   const { announcedPurges } = edge;
   const [purged, sentAt] = [{ ...position, keys: [key] }, edge.now()];
-  // A grace period outlasts what the shard knows.
-  const isCopyless = use?.isCopyless && routes.every(({ cache }) => outageGraceMs(cache) === 0);
-  const purge = { key, ownersSince: position.ownersSince ?? 0, lastUse: use?.lastUse, isCopyless };
+  const hasGrace = routes.some(({ cache }) => outageGraceMs(cache) > 0);
+  const purge = { key, ownersSince: position.ownersSince ?? 0, use, hasGrace };
   if (!announcedPurges.isNeeded(purge, sentAt)) evictLocally(edge, purged);
   else if (await evictInAllProcesses(edge, purged)) announcedPurges.record(purge, sentAt);
 }

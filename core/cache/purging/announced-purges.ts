@@ -2,7 +2,7 @@
 // of the URL, or if the peers have been told since the URL was last used (core/replication/state/url-uses.ts).
 //
 // The shard cannot know of fetches without a lease, so a process notifies its peers while it makes some. Nor can it know of
-// copies from before a resize, so each shard map is announced once.
+// copies from a URL's former shard, so its word counts only once those of the last resize step have ended.
 import { setBounded } from '../../support/collections/set-bounded.ts';
 
 const URLS_MAX = 512;
@@ -12,26 +12,32 @@ export interface WritePurge {
   readonly key: string;
   /** Of the shard map that the purge has used. */
   readonly ownersSince: number;
-  /** As the shard has reported them, if it has. */
-  readonly lastUse?: string | undefined;
-  readonly isCopyless?: boolean | undefined;
+  /** Absent if the shard has not confirmed the purge. */
+  readonly use?:
+    | { readonly lastUse: string; readonly isCopyless: boolean; readonly copyMs: number }
+    | undefined;
+  /** A grace period outlasts what the shard knows. */
+  readonly hasGrace: boolean;
 }
 
 export class AnnouncedPurges {
   readonly #lastUses = new Map<string, string | undefined>();
   #ownersSince = 0;
+  #ownersSeenAt = Number.NEGATIVE_INFINITY;
   #trustedFrom = Number.NEGATIVE_INFINITY;
   #noticeSentAt = Number.NEGATIVE_INFINITY;
 
-  isNeeded({ key, ownersSince, lastUse, isCopyless }: WritePurge, nowMs: number): boolean {
-    if (lastUse === undefined || ownersSince > this.#ownersSince || nowMs < this.#trustedFrom) return true;
-    return !isCopyless && this.#lastUses.get(key) !== lastUse;
+  isNeeded({ key, ownersSince, use, hasGrace }: WritePurge, nowMs: number): boolean {
+    // The former shards have given up their URLs before the map was published.
+    if (ownersSince > this.#ownersSince) [this.#ownersSince, this.#ownersSeenAt] = [ownersSince, nowMs];
+    if (use === undefined || nowMs < this.#trustedFrom) return true;
+    if (use.isCopyless && !hasGrace && nowMs - this.#ownersSeenAt > use.copyMs) return false;
+    return this.#lastUses.get(key) !== use.lastUse;
   }
 
   /** Call it when every peer has confirmed the announcement that was sent at `sentAt`. */
-  record({ key, ownersSince, lastUse }: WritePurge, sentAt: number): void {
-    this.#ownersSince = Math.max(this.#ownersSince, ownersSince);
-    if (sentAt >= this.#trustedFrom) setBounded(this.#lastUses, key, lastUse, URLS_MAX);
+  record({ key, use }: WritePurge, sentAt: number): void {
+    if (sentAt >= this.#trustedFrom) setBounded(this.#lastUses, key, use?.lastUse, URLS_MAX);
   }
 
   /** Call it when this process fetches without a lease. True if the peers must be notified. */

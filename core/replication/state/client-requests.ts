@@ -229,6 +229,8 @@ export interface UrlUse {
   readonly lastUse: string;
   /** No edge can have a usable copy of the URL from this group. */
   readonly isCopyless: boolean;
+  /** How long a copy stays usable after the change that ends it. */
+  readonly copyMs: number;
 }
 
 export type ClientReply =

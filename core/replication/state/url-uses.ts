@@ -54,8 +54,6 @@ export function describeUse(
   boundMs: number,
 ): UrlUse {
   const { at = primary.tookOfficeAt, count = 0 } = primary.urlUses.get(slotOf(key)) ?? {};
-  return {
-    lastUse: `${state.nonce}.${state.view}.${count}`,
-    isCopyless: nowMs - at > strictAfterMs(boundMs),
-  };
+  const copyMs = strictAfterMs(boundMs);
+  return { lastUse: `${state.nonce}.${state.view}.${count}`, isCopyless: nowMs - at > copyMs, copyMs };
 }

@@ -1,6 +1,6 @@
 // What the clients of one run saw, in the order of real time. The checks use only this and the logs.
 import type { PurgeSelection } from '../../../core/control-plane/purging/purge-selection.ts';
-import type { LiveRow, ReadLevel } from '../../../core/replication/state/client-requests.ts';
+import type { LiveRow, ReadLevel, UrlUse } from '../../../core/replication/state/client-requests.ts';
 import type { Command, CommandResult } from '../../../core/replication/state/commands.ts';
 import type { Viewstamp } from '../../../core/replication/state/viewstamp.ts';
 import type { Scheduler } from '../engine/scheduler.ts';
@@ -20,8 +20,7 @@ export interface ObservedWrite {
   isRefused: boolean;
   /** The purge has changed nothing, so it need not be in the log. */
   isRepeatedPurge?: boolean;
-  /** The reply claims that no edge can have a copy of the purged URL. */
-  isCopyless?: boolean | undefined;
+  use?: UrlUse | undefined;
 }
 
 export interface ObservedRead {

@@ -4,6 +4,7 @@
 import type { LocalFetch } from '../../../core/cache/coalescing/local-fetch.ts';
 import { CONFIRM_LEVEL } from '../../../core/cache/coalescing/usable-fetches.ts';
 import { endFlight, newWaiter, step, type WaitEvent } from '../../../core/cache/coalescing/wait.ts';
+import { AnnouncedPurges } from '../../../core/cache/purging/announced-purges.ts';
 import type { ClientReply, LeaseTerms, ReadLevel } from '../../../core/replication/state/client-requests.ts';
 import type { FillToken, Value } from '../../../core/replication/state/commands.ts';
 import { copyEndsAt } from '../../../core/replication/state/copies.ts';
@@ -47,6 +48,7 @@ interface Flight {
 }
 
 export function invalidationOperations(chance: Chance, origin: Origin): Operate {
+  const announced = new WeakMap<Session['edge'], AnnouncedPurges>();
   const requestUrl = (
     session: Session,
     workload: Workload,
@@ -195,9 +197,11 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const selector = { type: 'url', key } as const;
     const soft = chance.hits(0.3);
     const announce = change(session, soft, (one) => one === key);
-    session.write({ type: 'purge', selector, soft }, ({ result, repliedAt, isCopyless = false }) => {
-      // The other edges are not told then, unless the shard map has changed.
-      const isStrict = isCopyless && !session.edge.map.ownersSince;
+    session.write({ type: 'purge', selector, soft }, ({ result, repliedAt, use }) => {
+      // If the other edges need not be told, none of them may serve the old version.
+      const { edge } = session;
+      const purge = { key, ownersSince: edge.map.ownersSince ?? 0, use, hasGrace: false };
+      const isStrict = !announced.getOrInsert(edge, new AnnouncedPurges()).isNeeded(purge, edge.now);
       if (result?.type === 'purged' && repliedAt !== null) announce(repliedAt, isStrict);
       if (chance.hits(0.5))
         workload.later(chance.pick([0, 50, 1_000]) * chance.next(), () =>
@@ -261,7 +265,9 @@ export function invalidationOperations(chance: Chance, origin: Origin): Operate 
     const moved = workload.justMoved.pop();
     if (moved !== undefined) {
       const selection = { keys: [moved], tags: [], prefixes: [], all: false, namespaces: [], soft: false };
-      publish(session, () => requestUrl(session, workload, done, true, moved), selection);
+      const read = () => requestUrl(session, workload, done, true, moved);
+      if (chance.hits(0.5)) publish(session, read, selection);
+      else invalidate(session, workload, read, moved);
       return;
     }
     if (workload.isReadOnly()) {

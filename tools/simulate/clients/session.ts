@@ -293,7 +293,7 @@ export class Session {
             result,
             bookmark,
             isRepeatedPurge,
-            isCopyless: use?.isCopyless,
+            use,
           });
           this.trace(
             () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,

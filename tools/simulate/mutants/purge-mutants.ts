@@ -40,6 +40,12 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     replace: 'at = -Infinity',
   },
   {
+    name: "copies of a URL's former shard are forgotten",
+    file: 'core/cache/purging/announced-purges.ts',
+    find: ' && nowMs - this.#ownersSeenAt > use.copyMs',
+    replace: '',
+  },
+  {
     name: 'purge acknowledged after a partial fan-out',
     file: 'core/control-plane/purging/purge-tracker.ts',
     find: 'if (missingIn(this.#targets).length > 0) return false;',
