@@ -1,5 +1,6 @@
 // A Redis pipeline harms neither other clients nor its own other commands.
 // @module-tag slow
+import { hash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runRedisStalls } from '../../../tools/bench/redis-stalls/run-redis-stalls.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
@@ -77,6 +78,14 @@ describe('scripts and transactions that follow each other', () => {
     ['transactions', (key: string) => multi(['INCR', key], ['EXPIRE', key, '100'])],
   ] as const;
 
+  const LATE = "return redis.call('INCRBY', KEYS[1], 10)";
+  /** The undeclared key ends the shared commit, so that the others run one by one. */
+  const CALLED_EARLY = [
+    ...script("return redis.call('INCR', 'other')"),
+    ['EVALSHA', hash('sha1', LATE), '1', 'n'],
+    ...script(LATE, 'n'),
+  ];
+
   async function signIn(namespace: string) {
     const client = await wireClient({ port: product.redisPort });
     onTestFinished(client.close);
@@ -118,6 +127,8 @@ describe('scripts and transactions that follow each other', () => {
     ],
     ['a script with an undeclared key', script("return redis.call('INCR', 'other')")],
     ['an unknown script', [['EVALSHA', 'f'.repeat(40), '1', 'n']]],
+    ['a script that is called before its text is sent', CALLED_EARLY],
+    ['the same in transactions', CALLED_EARLY.flatMap((command) => multi(command))],
     ['a wrong number of keys', [['EVAL', 'return 1', '9', 'n']]],
     ['a transaction with a wrong type', multi(['LPUSH', 'n', 'x'], ['INCR', 'n'])],
     ['a transaction with an unknown command', multi(['INCR', 'n'], ['NONSENSE'])],

@@ -12,7 +12,7 @@ import { COMMAND_STEPS, pacerOf, SHARD_CALL_STEPS } from './pacer.ts';
 import { quickWrite } from './quick-writes.ts';
 import type { RedisStore } from './redis-store.ts';
 import { type AnyReply, sizeOf } from './reply-chunks.ts';
-import { isAboutScript, withScriptText } from './scripts.ts';
+import { isAboutScript, lacksText, withScriptText } from './scripts.ts';
 
 export const GROUP_SIZE_MAX = 100;
 /** A few commands on several keys would conflict with other writers more often, and save little. */
@@ -50,8 +50,11 @@ const writeTogether: BatchRunner = (store, requests) => store.runQuickWrites(req
 const batchTogether: BatchRunner = (store, requests) => store.runBatch(requests);
 const scriptsTogether: BatchRunner = async (store, scripts) => {
   const jobs = [];
-  for (const script of scripts)
-    jobs.push({ requests: [await withScriptText(store, script)], isTransaction: false });
+  for (const script of scripts) {
+    const request = await withScriptText(store, script);
+    if (lacksText(request)) break;
+    jobs.push({ requests: [request], isTransaction: false });
+  }
   return store.runInOneCommit(jobs);
 };
 

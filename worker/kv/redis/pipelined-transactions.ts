@@ -1,10 +1,12 @@
 // Finds the complete transactions (MULTI … EXEC) that follow each other in a pipeline, and runs them with one commit. A
 // client that sends many on one connection would otherwise wait for a read and a commit for each.
 import { OK, type Reply } from '../../../core/key-value/redis/commands/reply.ts';
+import type { RedisJob } from '../../../core/key-value/redis/jobs.ts';
 import type { Request } from '../../../core/key-value/redis/run.ts';
 import { forTransaction } from './execute-command.ts';
 import { GROUP_SIZE_MAX, tryBatch } from './pipeline.ts';
 import type { RedisStore } from './redis-store.ts';
+import { lacksText } from './scripts.ts';
 
 export const QUEUED: Reply = { status: 'QUEUED' };
 
@@ -33,10 +35,14 @@ export async function* runTransactions(
   transactions: readonly Request[][],
 ): AsyncGenerator<Reply> {
   const results = await tryBatch(async () => {
-    const jobs = [];
+    const jobs: RedisJob[] = [];
     for (const commands of transactions) {
       const requests: Request[] = [];
-      for (const command of commands) requests.push(await forTransaction(store, command));
+      for (const command of commands) {
+        const request = await forTransaction(store, command);
+        if (lacksText(request)) return store.runInOneCommit(jobs);
+        requests.push(request);
+      }
       jobs.push({ requests, isTransaction: true });
     }
     return store.runInOneCommit(jobs);

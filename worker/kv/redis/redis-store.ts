@@ -132,7 +132,7 @@ export class RedisStore {
    */
   async runInOneCommit(given: readonly RedisJob[]): Promise<Reply[]> {
     const keys = keysOf(given.flatMap(({ requests }) => requests));
-    if (!(await this.#mayShareCommit(keys, given.length))) return [];
+    if (given.length < 2 || !(await this.#mayShareCommit(keys, given.length))) return [];
     const jobs = given.map((job) => ({ ...job, inputs: newJobInputs(this.caller.edge.random) }));
     // A queue could reorder the jobs. So after a conflict they join it one by one.
     const end = await runJobs(this.database, { jobs, givesUp: () => true });

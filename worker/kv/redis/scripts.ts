@@ -41,6 +41,12 @@ export async function withScriptText(store: RedisStore, request: Request): Promi
   return request;
 }
 
+/**
+ * Whether `withScriptText` has found no text. A pipeline must not prepare what follows such a request before it has run,
+ * since a later EVAL would supply the text.
+ */
+export const lacksText = ([name = '']: Request): boolean => /^evalsha/i.test(name);
+
 export async function executeScript(store: RedisStore, original: Request): Promise<Reply> {
   const request = await withScriptText(store, original);
   const listings: [pattern: string, keys: string[]][] = [];
