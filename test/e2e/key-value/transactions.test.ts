@@ -165,6 +165,19 @@ it('an edge that dies between the phases leaves no part of its transaction, and 
   ).toMatchObject(Array(4).fill({ value: 1 }));
 });
 
+it('a shard that is down fails only its own script of a pipeline', async () => {
+  const [lost = '', ...others] = spread('outage');
+  const down = (await product.api.shards()).find(({ holds }) => holds !== 'responses');
+  for (const { id: name } of down?.members ?? [])
+    await product.faults('POST', { binding: 'SHARD_REPLICA', name, fault: { type: 'unreachable' } });
+  // Enough for one commit across the shards.
+  const keys = [lost, ...range(6).flatMap(() => others)];
+  const json = keys.map((key) => ['EVAL', "return redis.call('INCR', KEYS[1])", 1, key]);
+  const { body } = await call<object[]>('/redis/bank/pipeline', { method: 'POST', json });
+  const counts = range(6).flatMap((i) => others.map(() => ({ result: i + 1 })));
+  expect(body).toEqual([{ error: expect.any(String) }, ...counts]);
+});
+
 it('transactions go on while the shards are replaced, and count once', async () => {
   const keys = spread('moving');
   let isMoved = false;

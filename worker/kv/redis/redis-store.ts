@@ -137,12 +137,14 @@ export class RedisStore {
     // A queue could reorder the jobs. So after a conflict they join it one by one.
     const end = await runJobs(this.database, { jobs, givesUp: () => true });
     if (end.type === 'overtaken') return [];
+    // One shard's failure must not fail the jobs of the others.
+    if (end.type === 'failed' && end.error instanceof Problem && NOTHING_WRITTEN.includes(end.error.code))
+      return [];
     return outcomesOf(end).flatMap((outcome, i): Reply[] => {
       if ('replies' in outcome)
         return [jobs[i]?.isTransaction ? outcome.replies : (outcome.replies?.[0] ?? null)];
       const error = 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
       if (!(error instanceof RedisError || error instanceof Problem)) throw error;
-      if (error instanceof Problem && error.code === 'out-of-memory') return [];
       if (patternToList(error) !== null) return [];
       return [{ error: error instanceof Problem ? `ERR ${binaryOfText(error.message)}` : error.message }];
     });
