@@ -72,8 +72,10 @@ it('sends one of two reads to the standby, and shows the counts in explain, the 
     const { body } = await call<{ events: { type: string; subject: string }[] }>('/v1/events');
     return body.events.find(({ type, subject }) => type === 'backend-ejected' && subject === 'shown/a');
   });
+  // Chance decides the order within each pair, and so the count. The first three errors came before the trial.
+  const failed = primary.ledger.entries({ on: 'GET /page' }).length - 3;
   expect(event).toMatchObject({
-    detail: { rule: 'worse-than-peers', trial: { failed: expect.closeTo(6.5, -0.3), peerFailed: 0 } },
+    detail: { rule: 'worse-than-peers', trial: { requests: failed, failed, peerFailed: 0 } },
   });
   // No request was sent twice.
   expect([primary, peer].flatMap(({ ledger }) => ledger.entries({ on: 'GET /page' }))).toHaveLength(22);
