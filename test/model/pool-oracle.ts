@@ -5,6 +5,9 @@ import { DOMAIN, POOLS, servingPool } from './pools.ts';
 import { normalHost } from './route-meaning.ts';
 import type { Route } from './types.ts';
 
+/** A WebSocket extends the cookie to this. */
+const STREAM_SECONDS = 30 * 86_400;
+
 /** The pools that may serve a request on this route. */
 export function poolsOf({ pool = '', split = [] }: Route, heldPool: string | undefined): string[] {
   const own = [pool, ...split.map((part) => part.pool)];
@@ -26,8 +29,10 @@ export function* pools({
   period,
   heldPool,
   heldMember,
+  isHeldOfStream,
   affinityCookie,
   isHit,
+  status,
   headers: responseHeaders,
 }: Case): Faults {
   const serving = poolsOf(route, heldPool);
@@ -44,10 +49,11 @@ export function* pools({
   const pinning = served && !isHit && served.reply.status < 500 ? served : undefined;
   const affinity = pinning && POOLS[pinning.pool]?.affinity;
   const [hostname = ''] = normalHost(request).split(':');
+  const isStream = status === 101;
   const attributes = affinity &&
-    (heldPool !== pinning?.pool || heldMember !== pinning?.member) && [
+    ((isStream && !isHeldOfStream) || heldPool !== pinning?.pool || heldMember !== pinning?.member) && [
       'HttpOnly',
-      `Max-Age=${affinity.ttlSeconds}`,
+      `Max-Age=${isStream ? STREAM_SECONDS : affinity.ttlSeconds}`,
       'Path=/',
       `SameSite=${affinity.sameSite}`,
       ...(affinity.domain && hostname.endsWith(`.${DOMAIN}`) ? [`Domain=${DOMAIN}`] : []),

@@ -146,7 +146,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
   let purges: readonly Purge[] = [];
   const affinities = new Map<
     User,
-    { readonly pool: string; readonly member: number; readonly cookie: string }
+    { readonly pool: string; readonly member: number; readonly cookie: string; readonly isOfStream: boolean }
   >();
 
   const exchange = async (request: ClientRequest, period: Period, step: Step): Promise<Exchange> => {
@@ -174,7 +174,12 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
       const own = deliveries.filter(({ requestId }) => requestId === request.id);
       const pinning = confirmationOf(head.headers, own) ?? source;
       if (pinning)
-        affinities.set(request.user, { pool: pinning.pool, member: pinning.member, cookie: given });
+        affinities.set(request.user, {
+          pool: pinning.pool,
+          member: pinning.member,
+          cookie: given,
+          isOfStream: head.status === 101,
+        });
     }
     return {
       request,
@@ -186,6 +191,7 @@ function playerOf(product: Product, history: History, turns: Turns): (period: nu
       slice,
       heldPool: held?.pool,
       heldMember: held?.member,
+      isHeldOfStream: held?.isOfStream,
       explanation,
       purges,
     };

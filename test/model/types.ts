@@ -227,6 +227,8 @@ export interface Exchange {
   readonly heldPool: string | undefined;
   readonly heldMember: number | undefined;
   readonly affinityCookie: string | undefined;
+  /** The cookie that was sent along came with a WebSocket. */
+  readonly isHeldOfStream?: boolean | undefined;
   /** The origin request that produced the response. Undefined if the edge produced it. */
   readonly source: Delivery | undefined;
   /** The origin request that produced the body, if that was a request for a slice. */
