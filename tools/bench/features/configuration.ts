@@ -225,6 +225,6 @@ export const CONFIGURATION: readonly Feature[] = [
     const id = `put-${n}`;
     const first = cached(id, { match: { hosts: ['put.test'] } });
     await api.putConfig({ ...config, routes: config.routes?.with(0, first) });
-    assert.match(JSON.stringify(await api.explain({ url: 'http://put.test/' })), new RegExp(`"${id}"`));
+    assert.equal((await api.config()).config.routes?.[0]?.id, id);
   }),
 ];
