@@ -576,6 +576,9 @@ describe(
       const response = await send(host, what).catch(() => null);
       if (response === null || response.headers['content-type'] === 'application/problem+json') return null;
       const { date, 'roundel-backend': _, ...headers } = response.headers;
+      // A body without a length gets one only if it happens to arrive at once.
+      if (!/^content-length:/im.test(String(rawOrigin.response)))
+        for (const name of ['content-length', 'transfer-encoding']) delete headers[name];
       return { status: response.status, headers, body: response.body.toString('latin1') };
     };
 

@@ -312,7 +312,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
       expect(descriptorCount(service.workerd(3 - number))).toBeGreaterThan(400);
       expect([await visit(service), await visit(service)]).toEqual([20, 20]);
     }
-    expect(await service.events('process-crashed')).toHaveLength(2);
+    await waitUntil(async () => (await service.events('process-crashed')).length === 2);
   });
 
   it('is not filled by silent connections on either port, which are served once they speak', async (test) => {
