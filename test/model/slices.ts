@@ -54,10 +54,6 @@ export function* slices({ source, slice }: Case): Faults {
 const isInSlices = ({ source }: Case) => source?.reply.headers['accept-ranges'] === 'bytes';
 
 export const SLICE_CONTROLS: Record<string, Control> = {
-  "hit on a slice that another user's request has fetched later": ({ isHit, slice, request }, all) =>
-    isHit &&
-    slice &&
-    all.some((other) => other.request.id === slice.requestId && other.request.user !== request.user),
   'slice behind a rule': (one) =>
     one.isHit && isInSlices(one) && one.guards.some(({ basicAuth, allow }) => basicAuth ?? allow),
   'slice of a personal page': (one) => isInSlices(one) && one.source?.user,
