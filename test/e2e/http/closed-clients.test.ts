@@ -127,7 +127,7 @@ describe(
       for (const { socket } of staying) socket.resetAndDestroy();
     });
 
-    it('still fills the cache, and purges the page that its cancelled write may have changed', async () => {
+    it('still fills the cache, and purges the page that the response to its write names', async () => {
       const get = head('GET', '/cached/page');
       const [filling, control] = [await send(port, get), await send(port, post('/plain/control'))];
       for (const { socket } of [filling, control]) socket.end();
@@ -137,8 +137,16 @@ describe(
       await waitUntil(() => hit.received().includes('old'));
       expect(held.get('/cached/page')).toHaveLength(1);
 
-      const write = await send(port, post('/cached/page'));
+      // The edge has noticed that the writer has left by the time it has noticed two later clients.
+      const write = await send(port, post('/plain/comment'));
       write.socket.end();
+      for (const path of ['/plain/later', '/plain/last']) {
+        const later = await send(port, head('GET', path));
+        later.socket.end();
+        await waitUntil(() => later.response.closed);
+      }
+      expect(write.response.closed).toBe(false);
+      write.response.writeHead(303, { Location: '/cached/page' }).end();
       await waitUntil(() => write.socket.closed);
       (await send(port, get)).response.end();
     });

@@ -1,6 +1,8 @@
 // Decides whether a request that waits for a backend, or for its response, is still wanted.
+import { mayInvalidate } from '../../../core/cache/purging/invalidation.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
+import { isCacheEmpty } from './is-cache-empty.ts';
 import type { Permit } from './permit.ts';
 
 /** After this many clients have left a backend that has responded to nobody since, it may be frozen. */
@@ -22,17 +24,19 @@ export function checkAbandoned(ctx: RequestContext): boolean {
 
 /**
  * Aborts an attempt once its client has closed the connection, unless it fetches for the cache. An auth service is
- * left to respond, since its failure may admit the request. Returns the function that ends the watch, if there is one.
+ * left to respond, since its failure may admit the request. So is a write while anything is cached, since only its
+ * response names the pages to purge. Returns the function that ends the watch, if there is one.
  */
 export function abortIfAbandoned(
   ctx: RequestContext,
   { backend, acquiredAt }: Permit,
   attempt: AbortController,
+  hasResponded = false,
 ): (() => void) | null {
   const { edge, request, state } = ctx;
   if (state.isBackground || ctx.isFetchForCache || ctx.isAuthRequest) return null;
   const mayBeFrozen = abandonedInSilence(backend) >= ABANDONED_MAX;
-  return edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
+  const abort = (): void => {
     if (backend.record().respondedAt < acquiredAt) {
       // Only a timeout shows that a backend is frozen, and visitors rarely wait for one.
       if (mayBeFrozen) return;
@@ -40,5 +44,18 @@ export function abortIfAbandoned(
     }
     state.client.hasGivenUp = true;
     attempt.abort();
+  };
+  let isStopped = false;
+  const stopWatching = edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
+    const mayPurge =
+      !hasResponded &&
+      mayInvalidate(request.method) &&
+      ctx.snapshot.config.routes.some(({ cache }) => cache.enabled);
+    if (mayPurge) void isCacheEmpty(ctx).then((isEmpty) => isEmpty && !isStopped && abort());
+    else abort();
   });
+  return () => {
+    isStopped = true;
+    stopWatching();
+  };
 }
