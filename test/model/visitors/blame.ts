@@ -62,9 +62,7 @@ export class BlameReader {
       const added = events.filter(({ id }) => id > known);
       for (const { id, type, subject, words, isTrouble } of added) {
         this.#lastEvent = Math.max(this.#lastEvent, id);
-        // A maintenance page with its own Host gets a warning, which blames no backend.
-        const isHostWarning = type === 'config-doubtful' && subject.endsWith('-fallback.passHost');
-        if (isTrouble && !isHostWarning && RUN_NAME.test(subject)) found.push(`${type} ${subject}: ${words}`);
+        if (isTrouble && RUN_NAME.test(subject)) found.push(`${type} ${subject}: ${words}`);
       }
       after = added.length === events.length ? cursor : null;
     } while (after !== null && isInTime());

@@ -44,7 +44,7 @@ function poolsOf({ name, site }: Run, urls: OriginUrls): [string, PoolDocument][
   };
   const fallback: [string, PoolDocument] = [
     fallbackPool,
-    { backends: [{ id: 'sorry', url: urls.fallback }], passHost: false },
+    { backends: [{ id: 'sorry', url: urls.fallback }], passHost },
   ];
   return [[name, pool], ...(hasFallback ? [fallback] : [])];
 }
