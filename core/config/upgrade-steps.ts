@@ -18,8 +18,6 @@ type Route = NonNullable<MergedDocument['routes']>[number];
 type Pool = NonNullable<MergedDocument['pools']>[string];
 type Rule<Subject> = readonly [section: string, applies: (subject: Subject) => unknown, step: string];
 
-const lacksSessionCookies = ({ cache }: Route) => cache?.enabled && cache.sessionCookies === undefined;
-
 const ROUTE_RULES: readonly Rule<Route>[] = [
   [
     'the-grace-period',
@@ -28,7 +26,7 @@ const ROUTE_RULES: readonly Rule<Route>[] = [
   ],
   [
     'caching',
-    lacksSessionCookies,
+    ({ cache }) => cache?.enabled && cache.sessionCookies === undefined,
     'Visitors with a session cookie now bypass the cache. To cache for each session, set `cache.sessionCookies` to [].',
   ],
   [

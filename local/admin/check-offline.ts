@@ -6,7 +6,7 @@ import { asSavedVersion } from '../../core/config/read-document.ts';
 import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
 import { redactionErrors } from '../../core/config/secrets.ts';
 import { sizeErrors } from '../../core/config/validate/document-size.ts';
-import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import { type ParsedConfig, parseConfig } from '../../core/config/validate/parse-config.ts';
 import { hiddenRuleErrors } from '../../core/config/warnings/route-order-warnings.ts';
 import { warningsAbout } from '../../core/config/warnings/warnings.ts';
 import { listed, plain } from '../../core/support/text/plain-text.ts';
@@ -21,14 +21,14 @@ interface Checked {
   readonly errors: FieldErrors;
   readonly warnings?: FieldErrors;
   readonly notChecked?: readonly string[];
+  readonly parsed?: ParsedConfig;
 }
 
 /** Whether the file is valid. */
 export function checkOffline(output: Output, file: string): boolean {
-  const bytes = contentOf(file);
-  const { errors, warnings, notChecked = [] } = check(file, bytes);
+  const { errors, warnings, notChecked = [], parsed } = check(file);
   const valid = errors.length === 0;
-  const upgrade = upgradeNotice(parseFile(bytes).value);
+  const upgrade = upgradeNotice(parsed);
   const result = { valid, errors, warnings, offline: true, notChecked, ...upgrade.field };
   passWarnings(result, output.warn);
   const verdict = valid
@@ -38,7 +38,8 @@ export function checkOffline(output: Output, file: string): boolean {
   return valid;
 }
 
-function check(file: string, bytes: Uint8Array): Checked {
+function check(file: string): Checked {
+  const bytes = contentOf(file);
   const read = parseFile(bytes);
   if (read.errors.length > 0) return { errors: read.errors };
   const saved = asSavedVersion(read.value);
@@ -48,7 +49,7 @@ function check(file: string, bytes: Uint8Array): Checked {
   const parsed = parseConfig(document);
   if (!parsed.ok) return { errors: parsed.errors };
   const errors = [...sizeErrors(document), ...hiddenRuleErrors(parsed.config.routes)];
-  if (errors.length > 0) return { errors };
+  if (errors.length > 0) return { errors, parsed };
   const unbundled = bundlingProblems(file, bytes);
   // The build would fail in its next step. Elsewhere the file may well be meant for `roundel start` alone.
   if (unbundled.length > 0 && isInBuild(process.env)) return { errors: unbundled };
@@ -72,5 +73,5 @@ function check(file: string, bytes: Uint8Array): Checked {
       'whether ROUNDEL_AFFINITY_SECRET is set, which sticky sessions need on Cloudflare and in a cluster',
     parsed.document.shards && 'whether `shards` starts a resize, and whether the data fits',
   ].filter((what) => typeof what === 'string');
-  return { errors, ...(warnings.length > 0 && { warnings }), notChecked };
+  return { errors, ...(warnings.length > 0 && { warnings }), notChecked, parsed };
 }

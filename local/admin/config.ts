@@ -3,9 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type ConfigDiff, diffConfigs } from '../../core/config/diff.ts';
-import { readDocument } from '../../core/config/read-document.ts';
+import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
 import { REDACTED, redactConfig } from '../../core/config/secrets.ts';
 import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
+import type { ParsedConfig } from '../../core/config/validate/parse-config.ts';
 import type { ConfigChanged, ConfigVersion, DryRun } from '../../core/control-plane/api/config.ts';
 import { resizeSentence } from '../../core/monitoring/status/job-sentences.ts';
 import { counted, plain, visible } from '../../core/support/text/plain-text.ts';
@@ -21,6 +22,7 @@ import { type Cli, type Output, show } from './inspect.ts';
 import { bundlingProblems } from './project-checks.ts';
 import { isProjectContent } from './project-file.ts';
 import { percent } from './tables.ts';
+import { upgradeNotice } from './upgrade-notice.ts';
 
 /**
  * Validates the file by a dry run on the server, prints the result, and returns whether it is valid. Changes nothing.
@@ -35,11 +37,16 @@ export async function tryConfig({ api, output }: Cli, file: string, withDiff: bo
   });
   if (trial.valid)
     for (const { path, message } of bundlingProblems(file, content)) output.warn(path, message);
-  const upgrade = (await import('./upgrade-notice.ts')).upgradeNotice(
-    withDiff ? null : parseFile(content).value,
-  );
+  const upgrade = upgradeNotice(withDiff ? undefined : await parsedConfigOf(content));
   show(output, { ...trial, ...upgrade.field }, () => trialText(trial, file, withDiff) + upgrade.text);
   return trial.valid;
+}
+
+/** The schema is imported on demand, since other commands leave the validation to the edge. */
+async function parsedConfigOf(content: Uint8Array): Promise<ParsedConfig> {
+  const { parseConfig } = await import('../../core/config/validate/parse-config.ts');
+  const { value } = parseFile(content);
+  return parseConfig(asSavedVersion(value)?.config ?? value);
 }
 
 const needsAdmin = (file: string, { roundel }: Output): Failure =>

@@ -1,16 +1,17 @@
 // What `roundel config check` says about a file that may have been written for the last release.
-import { asSavedVersion } from '../../core/config/read-document.ts';
 import { UPGRADE_FROM, type UpgradeStep, upgradeSteps } from '../../core/config/upgrade-steps.ts';
-import { parseConfig } from '../../core/config/validate/parse-config.ts';
+import type { ParsedConfig } from '../../core/config/validate/parse-config.ts';
 import { listed } from '../../core/support/text/plain-text.ts';
 import { isInBuild } from './project-checks.ts';
 
 const PAGE = 'docs/reference/upgrading.md';
 
-/** The field for the JSON output, and the text. Both are empty if no step applies, or in each build of a project. */
-export function upgradeNotice(value: unknown): { field: { upgradeSteps?: UpgradeStep[] }; text: string } {
-  const parsed = parseConfig(asSavedVersion(value)?.config ?? value);
-  const steps = parsed.ok && !isInBuild(process.env) ? upgradeSteps(parsed) : [];
+/** The field for the JSON output, and the text. Both are empty if no step applies, and while wrangler builds. */
+export function upgradeNotice(parsed: ParsedConfig | undefined): {
+  field: { upgradeSteps?: UpgradeStep[] };
+  text: string;
+} {
+  const steps = parsed?.ok && !isInBuild(process.env) ? upgradeSteps(parsed) : [];
   if (steps.length === 0) return { field: {}, text: '' };
   const lines = [
     `If this file was written for ${UPGRADE_FROM}, these upgrade steps apply:`,

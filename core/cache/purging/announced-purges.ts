@@ -1,8 +1,8 @@
 // Decides whether a self-hosted process must tell its peers of a write's purge. It need not if the shard knows of no copy
 // of the URL, or if the peers have been told since the URL was last used (core/replication/state/url-uses.ts).
 //
-// The shard cannot know of fetches without a lease, so a process notifies its peers while it makes some. Nor can it know of
-// copies from a URL's former shard, so its word counts only once those of the last resize step have ended.
+// The shard cannot know of fetches without a lease, so a process notifies its peers while it makes some. After a resize
+// moves a URL, its new shard does not know of the copies from the former one, so purges are announced until those expire.
 import { setBounded } from '../../support/collections/set-bounded.ts';
 
 const URLS_MAX = 512;

@@ -30,6 +30,7 @@ import { keyCountsFor } from './key-counts.ts';
 import { COMMAND_STEPS, pacerOf } from './pacer.ts';
 import { executePipeline } from './pipeline.ts';
 import { QUEUED, runTransactions, transactionsAt } from './pipelined-transactions.ts';
+import { errorText } from './redis-errors.ts';
 import { RedisStore } from './redis-store.ts';
 import { type AnyReply, type Piece, respPieces } from './reply-chunks.ts';
 import { WatchedKeys } from './watched-keys.ts';
@@ -294,10 +295,3 @@ export class RedisConnection {
 }
 
 const notSignedIn = () => new RedisError('NOAUTH Authentication required.');
-
-function errorText(error: unknown): string {
-  if (error instanceof RedisError) return error.message;
-  if (error instanceof Problem) return `ERR ${binaryOfText(error.message)}`;
-  console.error('A Redis command failed:', error);
-  return 'ERR internal error; see the log for details';
-}

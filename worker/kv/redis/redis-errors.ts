@@ -35,3 +35,11 @@ export function redisError<Other>(error: Other): Other | RedisError {
 export function rethrow(error: unknown): never {
   throw redisError(error);
 }
+
+/** The text of an error reply. */
+export function errorText(error: unknown): string {
+  if (error instanceof RedisError) return error.message;
+  if (error instanceof Problem) return `ERR ${binaryOfText(error.message)}`;
+  console.error('A Redis command failed:', error);
+  return 'ERR internal error; see the log for details';
+}

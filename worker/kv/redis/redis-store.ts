@@ -22,11 +22,11 @@ import type { KvStore } from '../store/kv-store.ts';
 import { valueStream } from '../store/kv-value.ts';
 import type { Declined, Done, Write, KeyOutcome as WriteOutcome } from '../store/kv-writes.ts';
 import type { ValueMemory } from '../store/value-memory.ts';
-import { binaryOf, binaryOfText } from './binary-text.ts';
+import { binaryOf } from './binary-text.ts';
 import { Database, type Watched } from './database.ts';
 import { type JobOutcome, outcomesOf, type QueuedJob, queuesOf } from './key-queues.ts';
 import { quickReply, quickWrite } from './quick-writes.ts';
-import { keyOf, redisError, rethrow } from './redis-errors.ts';
+import { errorText, keyOf, redisError, rethrow } from './redis-errors.ts';
 import { type AnyReply, StreamedReply } from './reply-chunks.ts';
 import { runJobs } from './run-jobs.ts';
 import { kindOf } from './stored-value.ts';
@@ -146,7 +146,7 @@ export class RedisStore {
       const error = 'error' in outcome ? new RedisError(outcome.error) : redisError(outcome.thrown);
       if (!(error instanceof RedisError || error instanceof Problem)) throw error;
       if (patternToList(error) !== null) return [];
-      return [{ error: error instanceof Problem ? `ERR ${binaryOfText(error.message)}` : error.message }];
+      return [{ error: errorText(error) }];
     });
   }
 
