@@ -1,7 +1,7 @@
 // `npm run dev`: wrangler dev with reload. Arguments are handed on: `npm run dev -- --port 9000`.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEV_STATE, DEV_TOKEN } from './admin/dev-server.ts';
+import { DEV_STATE, DEV_TOKEN } from './admin/support/dev-server.ts';
 import { repository } from './support/repository.ts';
 import { runWrangler } from './wrangler/run-wrangler.ts';
 

@@ -1,7 +1,7 @@
 // `roundel alerts test`: sends a test alert, and prints each receiver's response.
 import { StartError } from '../support/start-error.ts';
-import { type Cli, show } from './inspect.ts';
-import { table } from './tables.ts';
+import { type Cli, show } from './support/output.ts';
+import { table } from './support/tables.ts';
 
 /** Whether every receiver accepted it. */
 export async function testAlerts({ api, output }: Cli, index: string | undefined): Promise<boolean> {

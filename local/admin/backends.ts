@@ -6,9 +6,9 @@ import { parseOriginUrl } from '../../core/config/values/origin-url.ts';
 import type { ConfigChanged, DryRun } from '../../core/control-plane/api/config.ts';
 import { plain } from '../../core/support/text/plain-text.ts';
 import { type ApiClient, ApiError, type BackendAction, changeQuery } from '../../worker/api/client.ts';
-import { faultLines, ifVersion, previewText, throwRefusal } from './config.ts';
-import { Failure, refuseDotSegments } from './failure.ts';
-import { type Cli, type Output, show } from './inspect.ts';
+import { faultLines, ifVersion, previewText, throwRefusal } from './config/config.ts';
+import { Failure, refuseDotSegments } from './support/failure.ts';
+import { type Cli, type Output, show } from './support/output.ts';
 
 export interface ChangeFlags {
   readonly dryRun?: boolean;

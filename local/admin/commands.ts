@@ -4,12 +4,12 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { sleep } from '../../runtime/waiting.ts';
 import { ROUNDEL } from '../support/repository.ts';
 import type { BackendFlags, ChangeFlags } from './backends.ts';
-import type { ReplaceFlags } from './config.ts';
-import { Failure } from './failure.ts';
+import type { RestoreFlags } from './backup/restore.ts';
+import type { ReplaceFlags } from './config/config.ts';
 import { suggestingFullUrl } from './full-url.ts';
 import type { ResizeFlags } from './resize.ts';
-import type { RestoreFlags } from './restore.ts';
 import { command } from './run.ts';
+import { Failure } from './support/failure.ts';
 
 const TOP_EVERY_MS = 2_000;
 
@@ -107,7 +107,7 @@ command<{ keep?: true; loseData?: true; force?: true }>(
 const backups = program
   .command('backups')
   .description('Lists, holds or releases the backups that retention must not delete.');
-const heldBackups = () => import('./held-backups.ts');
+const heldBackups = () => import('./backup/held-backups.ts');
 command(backups, 'held', 'Lists the held backups.', async (cli) => (await heldBackups()).showHeld(cli));
 command(
   backups,
@@ -279,7 +279,7 @@ command<ChangeFlags>(
 );
 
 const kv = program.command('kv').description('Reads, writes and watches key-value data.');
-const keyValue = () => import('./key-value.ts');
+const keyValue = () => import('./key-value/key-value.ts');
 const prefixOption = (cmd: Command) => cmd.option('--prefix <text>', 'only keys with this prefix', '');
 command(kv, 'get <namespace> <key>', 'Prints a value.', async (cli, _, [namespace = '', key = '']) =>
   (await keyValue()).getEntry(cli, namespace, key),
@@ -307,7 +307,7 @@ command(
   'import <namespace> <file>',
   'Imports the entries of a file for `wrangler kv bulk put`, or from `wrangler kv bulk get`. Safe to run again.',
   async (cli, _, [namespace = '', file = '']) =>
-    (await import('./import.ts')).importEntries(cli, namespace, file),
+    (await import('./key-value/import.ts')).importEntries(cli, namespace, file),
 );
 command(kv, 'namespaces', 'Lists the namespaces that have keys.', async (cli) =>
   (await keyValue()).listNames(cli, null),
@@ -329,7 +329,7 @@ command<{ prefix: string }>(
 const config = program
   .command('config')
   .description('Reads, checks, changes or rolls back the configuration.');
-const configuring = () => import('./config.ts');
+const configuring = () => import('./config/config.ts');
 const replaceOptions = (cmd: Command) =>
   waitOption(cmd).option('--if-version <n>', 'fail unless this version is in use', positiveInteger);
 command<{ withVersion?: true }>(
@@ -350,7 +350,7 @@ command(
   'Validates a file; offline if no edge is named or running. Exit status 1 if it is invalid.',
   async (cli, _, [file = '']) => (await configuring()).tryConfig(cli, file, false),
   () => {},
-  async (output, [file = '']) => (await import('./check-offline.ts')).checkOffline(output, file),
+  async (output, [file = '']) => (await import('./config/check-offline.ts')).checkOffline(output, file),
 );
 command(
   config,
@@ -366,7 +366,7 @@ command<ReplaceFlags>(
   replaceOptions,
 );
 command(config, 'history', 'Lists the versions, newest first, and what the last ten changed.', async (cli) =>
-  (await import('./config-history.ts')).showHistory(cli),
+  (await import('./config/config-history.ts')).showHistory(cli),
 );
 command<ReplaceFlags>(
   config,
@@ -379,14 +379,15 @@ command(
   program,
   'reload',
   "Applies the local edge's configuration file, in place of any changes made through the API, and prints the changes.",
-  async (cli, _flags, _words, connection) => (await import('./reload.ts')).reload(cli, connection),
+  async (cli, _flags, _words, connection) => (await import('./config/reload.ts')).reload(cli, connection),
 );
 
 command<{ consistency: string }>(
   program,
   'export <file>',
   'Saves all key-value data and the configuration, secrets included. A name ending in .gz is compressed.',
-  async (cli, { consistency }, [file = '']) => (await import('./export.ts')).exportTo(cli, file, consistency),
+  async (cli, { consistency }, [file = '']) =>
+    (await import('./backup/export.ts')).exportTo(cli, file, consistency),
   (cmd) =>
     cmd.addOption(
       new Option('--consistency <level>', 'any: from whichever replica responds, also without a majority')
@@ -398,7 +399,7 @@ command<RestoreFlags>(
   program,
   'restore <file>',
   'Verifies an export, then fills a deployment without key-value data from it. Run it again if it was interrupted.',
-  async (cli, flags, [file = '']) => (await import('./restore.ts')).restoreFrom(cli, file, flags),
+  async (cli, flags, [file = '']) => (await import('./backup/restore.ts')).restoreFrom(cli, file, flags),
   (cmd) =>
     cmd
       .option(

@@ -3,9 +3,9 @@ import type { ApiEvent } from '../../core/control-plane/api/telemetry.ts';
 import { definitionOf, detailOf } from '../../core/events/event.ts';
 import { plain } from '../../core/support/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
-import { Failure } from './failure.ts';
-import { type Cli, show } from './inspect.ts';
-import { clockTime } from './tables.ts';
+import { Failure } from './support/failure.ts';
+import { type Cli, show } from './support/output.ts';
+import { clockTime } from './support/tables.ts';
 import { requestText } from './traffic.ts';
 
 const FOLLOW_EVERY_MS = 2_000;

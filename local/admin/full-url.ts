@@ -1,8 +1,8 @@
 // Adds an example to the API's refusal of a URL that was typed as a path, or without its scheme.
 import { plain } from '../../core/support/text/plain-text.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
-import { type Connection, toFailure } from './connection.ts';
-import { Failure } from './failure.ts';
+import { type Connection, toFailure } from './support/connection.ts';
+import { Failure } from './support/failure.ts';
 
 /**
  * The URL is only suggested. Visitors may use another host than the admin API, and a purge for the wrong host would

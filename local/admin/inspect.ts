@@ -1,5 +1,4 @@
-// The CLI's read-only commands: status, health, shards, stats, cache and explain. It also defines `Output` and
-// `show`, by which all admin commands print either text or JSON.
+// The CLI's read-only commands: status, health, shards, stats, cache and explain.
 import type { ReportedAvailability } from '../../core/control-plane/api/availability.ts';
 import type { Explained } from '../../core/control-plane/api/explain.ts';
 import type { Demand, Stats } from '../../core/control-plane/api/telemetry.ts';
@@ -11,36 +10,18 @@ import {
   rewriteText,
 } from '../../core/monitoring/status/explanation-text.ts';
 import { JOB_TITLES, jobProgress } from '../../core/monitoring/status/job-sentences.ts';
-import { type CliInvocation, statusText } from '../../core/monitoring/status/status-text.ts';
-import { counted, plain, safeJson } from '../../core/support/text/plain-text.ts';
+import { statusText } from '../../core/monitoring/status/status-text.ts';
+import { counted, plain } from '../../core/support/text/plain-text.ts';
 import { ejectionInWords, trialInWords } from '../../core/support/text/sentences.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
-import type { Connection, Warn } from './connection.ts';
 import { explainedNotCached, notCachedParts } from './not-cached-text.ts';
-import { clockTime, percent, table } from './tables.ts';
-
-export interface Output extends CliInvocation {
-  readonly json: boolean;
-  write(text: string): void;
-  /** Printed on standard error when the command ends. `path`: of a configuration field, or empty. */
-  readonly warn: Warn;
-}
-
-/** What a command works with. */
-export interface Cli {
-  readonly api: ApiClient;
-  readonly output: Output;
-}
-
-/** Prints `value` as JSON or, without `--json`, as the human-readable `text`. */
-export function show<T>({ json, write }: Output, value: T, text: (value: T) => string): void {
-  write(json ? `${safeJson(value)}\n` : text(value));
-}
+import type { Connection } from './support/connection.ts';
+import { type Cli, show } from './support/output.ts';
+import { clockTime, percent, table } from './support/tables.ts';
 
 /** Returns false if the status reports an error. */
 export async function showStatus(cli: Cli, connection: Connection): Promise<boolean> {
   const { api, output } = cli;
-  const { withDrift } = await import('./config-drift.ts');
+  const { withDrift } = await import('./config/config-drift.ts');
   const { status, drift } = await withDrift(await api.status(), cli, connection);
   const problems = [...status.problems, ...drift];
   show(output, status, () => statusText({ ...status, problems }, Date.now(), output));

@@ -4,7 +4,7 @@ import { adviceFor, mergeCookieNames } from '../../core/cache/not-cached-reasons
 import type { NotCached, NotCachedReport } from '../../core/control-plane/api/diagnostics.ts';
 import type { Explained } from '../../core/control-plane/api/explain.ts';
 import { counted, plain } from '../../core/support/text/plain-text.ts';
-import { clockTime, table } from './tables.ts';
+import { clockTime, table } from './support/tables.ts';
 
 /** Returns nothing if no response had a reason. Below the tables, each reason is explained once, the costliest first. */
 export function notCachedParts({ routes, urls }: NotCachedReport, nowMs: number): string[] {

@@ -2,7 +2,7 @@
 import { counted, plain } from '../../core/support/text/plain-text.ts';
 import { ApiError } from '../../worker/api/client.ts';
 import { shellQuoted } from '../support/shell-quoted.ts';
-import { type Cli, type Output, show } from './inspect.ts';
+import { type Cli, type Output, show } from './support/output.ts';
 
 export interface Selection {
   readonly urls: readonly string[];

@@ -1,7 +1,7 @@
 // `roundel api` and `roundel metrics`: they print what the edge sends, and with `--json` the same as one JSON value.
-import { passWarnings } from './connection.ts';
-import { Failure } from './failure.ts';
-import { type Cli, show } from './inspect.ts';
+import { passWarnings } from './support/connection.ts';
+import { Failure } from './support/failure.ts';
+import { type Cli, show } from './support/output.ts';
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 

@@ -2,7 +2,7 @@
 // to new replicas, either empty or with the data of a surviving one.
 import { plain } from '../../core/support/text/plain-text.ts';
 import { StartError } from '../support/start-error.ts';
-import { type Cli, show } from './inspect.ts';
+import { type Cli, show } from './support/output.ts';
 
 interface Flags {
   readonly keep?: true;

@@ -6,10 +6,10 @@ import { JOB_TITLES, jobProgress, resizeSentence } from '../../core/monitoring/s
 import { plain } from '../../core/support/text/plain-text.ts';
 import { withRetriesAndTimeout } from '../backup/with-retries.ts';
 import { StartError } from '../support/start-error.ts';
-import { changedText, faultLines } from './config.ts';
-import { Failure } from './failure.ts';
-import { type Cli, show } from './inspect.ts';
-import { Progress } from './progress.ts';
+import { changedText, faultLines } from './config/config.ts';
+import { Failure } from './support/failure.ts';
+import { type Cli, show } from './support/output.ts';
+import { Progress } from './support/progress.ts';
 
 export interface ResizeFlags {
   readonly count?: number;

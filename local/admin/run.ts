@@ -11,9 +11,9 @@ import {
   findConnection,
   isEdgeSpecified,
   toFailure,
-} from './connection.ts';
-import { Failure } from './failure.ts';
-import type { Cli, Output } from './inspect.ts';
+} from './support/connection.ts';
+import { Failure } from './support/failure.ts';
+import type { Cli, Output } from './support/output.ts';
 
 interface Common extends ConnectionFlags {
   readonly json?: boolean;

@@ -4,8 +4,8 @@ import type { TailFilter } from '../../core/monitoring/metrics/tail-filter.ts';
 import { counted, plain } from '../../core/support/text/plain-text.ts';
 import { sleep } from '../../runtime/waiting.ts';
 import { ApiError } from '../../worker/api/client.ts';
-import { type Cli, show } from './inspect.ts';
-import { clockTime, percent, table } from './tables.ts';
+import { type Cli, show } from './support/output.ts';
+import { clockTime, percent, table } from './support/tables.ts';
 
 export async function showTraffic({ api, output }: Cli, minutes: number, limit: number): Promise<void> {
   show(output, await api.traffic({ minutes, limit }), (traffic) => trafficText(traffic, Date.now()));

@@ -1,5 +1,5 @@
 // Collects the server-sent events of a stream until the test closes it.
-import { eventsIn } from '../../../local/admin/event-stream.ts';
+import { eventsIn } from '../../../local/admin/key-value/event-stream.ts';
 
 export interface StreamedEvent {
   readonly type: string;

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { findConnection } from '../../../local/admin/connection.ts';
+import { findConnection } from '../../../local/admin/support/connection.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-connection-'));
 beforeAll(() => {

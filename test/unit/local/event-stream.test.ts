@@ -1,6 +1,6 @@
 // The reader of watches, on every way to split a stream into two chunks.
 import { expect, it } from 'vitest';
-import { eventsIn } from '../../../local/admin/event-stream.ts';
+import { eventsIn } from '../../../local/admin/key-value/event-stream.ts';
 
 it.each(['\n', '\r\n'])('reads events, and ids without one, with the line end %j', async (end) => {
   const text = 'id: 1\n\n: alive\n\nevent: put\ndata: {"key":"ä"}\n\nevent: gone\ndata: {}\nid: 2\n\nid: 3\n';

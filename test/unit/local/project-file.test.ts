@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { isProjectContent } from '../../../local/admin/project-file.ts';
+import { isProjectContent } from '../../../local/admin/config/project-file.ts';
 
 it("goes by the content of a project's file, not by a name", ({ onTestFinished }) => {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-project-'));

@@ -1,7 +1,7 @@
 // `roundel shards rebirth --keep` warns of what it could not keep.
 import { expect, it } from 'vitest';
-import type { Cli } from '../../../local/admin/inspect.ts';
 import { resetShard } from '../../../local/admin/rebirth.ts';
+import type { Cli } from '../../../local/admin/support/output.ts';
 
 it.each([
   [{ keptUntil: 1, unreached: [] }, /^$/],

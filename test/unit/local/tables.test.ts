@@ -1,7 +1,7 @@
 // The tables of the command line, also those that are printed while their rows arrive.
 import { expect, it } from 'vitest';
-import { listKeys } from '../../../local/admin/key-value.ts';
-import { table } from '../../../local/admin/tables.ts';
+import { listKeys } from '../../../local/admin/key-value/key-value.ts';
+import { table } from '../../../local/admin/support/tables.ts';
 import type { ApiClient } from '../../../worker/api/client.ts';
 
 it('aligns columns by their width on a terminal, and shows what is unknown as a dash', () => {

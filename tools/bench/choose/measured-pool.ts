@@ -5,7 +5,7 @@ import type { Health } from '../../../core/control-plane/api/status.ts';
 import type { BackendTraffic, Stats } from '../../../core/control-plane/api/telemetry.ts';
 import type { DiscoveredBackend } from '../../../core/control-plane/discovery/discovered-backends.ts';
 import { counted } from '../../../core/support/text/plain-text.ts';
-import { connect, findConnection, toFailure } from '../../../local/admin/connection.ts';
+import { connect, findConnection, toFailure } from '../../../local/admin/support/connection.ts';
 import { StartError } from '../../../local/support/start-error.ts';
 import { InputError } from '../support/input-error.ts';
 import { sum } from '../support/statistics.ts';

@@ -1,7 +1,7 @@
 // A client that mirrors a namespace through a watch: it lists all entries, follows the changes, and resumes from its
 // bookmark when the connection breaks.
 import type { KeyList } from '../../../core/control-plane/api/kv.ts';
-import { eventsIn, type StreamEvent } from '../../../local/admin/event-stream.ts';
+import { eventsIn, type StreamEvent } from '../../../local/admin/key-value/event-stream.ts';
 import { type ApiClient, type CallOptions, kvPath } from '../../../worker/api/client.ts';
 import { pause } from '../support/until.ts';
 

@@ -1,6 +1,6 @@
 // The error that ends an admin command of the CLI, with a machine-readable code for `--json`, and a check that refuses
 // names which cannot be part of a URL path.
-import { StartError } from '../support/start-error.ts';
+import { StartError } from '../../support/start-error.ts';
 
 export type FieldErrors = readonly { readonly path: string; readonly message: string }[];
 

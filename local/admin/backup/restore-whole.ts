@@ -2,18 +2,18 @@
 // `--replace`, into new shards that then replace the old ones. The configuration comes last, so that neither its routes
 // nor its scheduled backups meet half of the data.
 
-import type { ConfigDiff } from '../../core/config/diff.ts';
-import { FILE_RESTORED_FIELD } from '../../core/config/file-headers.ts';
-import type { ConfigVersion } from '../../core/control-plane/api/config.ts';
-import { diskBytesOf, diskShortage } from '../../core/control-plane/resharding/job/disk-space.ts';
-import { jobProgress } from '../../core/monitoring/status/job-sentences.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { exportedWrites } from '../backup/read-export.ts';
-import { sendWrites } from '../backup/send-writes.ts';
-import { withRetriesAndTimeout } from '../backup/with-retries.ts';
-import { StartError } from '../support/start-error.ts';
-import { faultLines, redactedDiff } from './config.ts';
-import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
+import type { ConfigDiff } from '../../../core/config/diff.ts';
+import { FILE_RESTORED_FIELD } from '../../../core/config/file-headers.ts';
+import type { ConfigVersion } from '../../../core/control-plane/api/config.ts';
+import { diskBytesOf, diskShortage } from '../../../core/control-plane/resharding/job/disk-space.ts';
+import { jobProgress } from '../../../core/monitoring/status/job-sentences.ts';
+import { type ApiClient, ApiError } from '../../../worker/api/client.ts';
+import { exportedWrites } from '../../backup/read-export.ts';
+import { sendWrites } from '../../backup/send-writes.ts';
+import { withRetriesAndTimeout } from '../../backup/with-retries.ts';
+import { StartError } from '../../support/start-error.ts';
+import { faultLines, redactedDiff } from '../config/config.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from '../support/progress.ts';
 import { checkCapacity, type Plan, refusal } from './restore-plan.ts';
 
 const RESTORED = { [FILE_RESTORED_FIELD]: '1' };

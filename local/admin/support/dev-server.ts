@@ -1,9 +1,9 @@
 // Where `npm run dev` serves the admin API of a project or a clone, and with which token.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readDevVars } from '../start/config/secrets.ts';
-import { isPackage, repository } from '../support/repository.ts';
-import { readableWranglerFileIn, tableOf } from '../support/wrangler-file.ts';
+import { readDevVars } from '../../start/config/secrets.ts';
+import { isPackage, repository } from '../../support/repository.ts';
+import { readableWranglerFileIn, tableOf } from '../../support/wrangler-file.ts';
 
 /** The admin token of a clone without .dev.vars. */
 export const DEV_TOKEN = 'dev-token';

@@ -1,7 +1,7 @@
 // What `roundel config check` says about a file that may have been written for the last release.
-import { UPGRADE_FROM, type UpgradeStep, upgradeSteps } from '../../core/config/upgrade-steps.ts';
-import type { ParsedConfig } from '../../core/config/validate/parse-config.ts';
-import { listed } from '../../core/support/text/plain-text.ts';
+import { UPGRADE_FROM, type UpgradeStep, upgradeSteps } from '../../../core/config/upgrade-steps.ts';
+import type { ParsedConfig } from '../../../core/config/validate/parse-config.ts';
+import { listed } from '../../../core/support/text/plain-text.ts';
 import { isInBuild } from './project-checks.ts';
 
 const PAGE = 'docs/reference/upgrading.md';

@@ -1,19 +1,19 @@
 // `roundel config check` without a running Roundel: validates a configuration file by the same rules as the server, and
 // lists the checks that need a deployment.
 
-import { secretNamesOf } from '../../core/config/credential-fields.ts';
-import { asSavedVersion } from '../../core/config/read-document.ts';
-import { unsignedAffinities } from '../../core/config/schema/affinity-schema.ts';
-import { redactionErrors } from '../../core/config/secrets.ts';
-import { sizeErrors } from '../../core/config/validate/document-size.ts';
-import { type ParsedConfig, parseConfig } from '../../core/config/validate/parse-config.ts';
-import { hiddenRuleErrors } from '../../core/config/warnings/route-order-warnings.ts';
-import { warningsAbout } from '../../core/config/warnings/warnings.ts';
-import { listed, plain } from '../../core/support/text/plain-text.ts';
+import { secretNamesOf } from '../../../core/config/credential-fields.ts';
+import { asSavedVersion } from '../../../core/config/read-document.ts';
+import { unsignedAffinities } from '../../../core/config/schema/affinity-schema.ts';
+import { redactionErrors } from '../../../core/config/secrets.ts';
+import { sizeErrors } from '../../../core/config/validate/document-size.ts';
+import { type ParsedConfig, parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { hiddenRuleErrors } from '../../../core/config/warnings/route-order-warnings.ts';
+import { warningsAbout } from '../../../core/config/warnings/warnings.ts';
+import { listed, plain } from '../../../core/support/text/plain-text.ts';
+import { passWarnings } from '../support/connection.ts';
+import type { FieldErrors } from '../support/failure.ts';
+import { type Output, show } from '../support/output.ts';
 import { contentOf, faultLines, parseFile } from './config.ts';
-import { passWarnings } from './connection.ts';
-import type { FieldErrors } from './failure.ts';
-import { type Output, show } from './inspect.ts';
 import { bundlingProblems, isInBuild, unreachableFromCloudflare } from './project-checks.ts';
 import { upgradeNotice } from './upgrade-notice.ts';
 

@@ -1,9 +1,9 @@
 // Shows the progress of a long command on standard error: one line that is rewritten in a terminal, and an occasional
 // line in a log. It also words the failure of a step.
-import { plain } from '../../core/support/text/plain-text.ts';
-import { ApiError } from '../../worker/api/client.ts';
-import { UnreadableFile } from '../support/named-file.ts';
-import { StartError } from '../support/start-error.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { ApiError } from '../../../worker/api/client.ts';
+import { UnreadableFile } from '../../support/named-file.ts';
+import { StartError } from '../../support/start-error.ts';
 
 const TERMINAL_EVERY_MS = 200;
 const LOG_EVERY_MS = 5_000;

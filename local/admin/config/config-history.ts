@@ -1,13 +1,13 @@
 // `roundel config history`: lists the versions, with the dashboard's sentences on what the newest ones changed.
 
-import { changeSentences } from '../../core/config/change-sentences.ts';
-import { contentDigest } from '../../core/config/content-digest.ts';
-import type { VersionSummary } from '../../core/control-plane/api/config.ts';
-import { counted } from '../../core/support/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
+import { changeSentences } from '../../../core/config/change-sentences.ts';
+import { contentDigest } from '../../../core/config/content-digest.ts';
+import type { VersionSummary } from '../../../core/control-plane/api/config.ts';
+import { counted } from '../../../core/support/text/plain-text.ts';
+import { type ApiClient, ApiError } from '../../../worker/api/client.ts';
+import { type Cli, show } from '../support/output.ts';
+import { clockTime, table } from '../support/tables.ts';
 import { redactedDiff } from './config.ts';
-import { type Cli, show } from './inspect.ts';
-import { clockTime, table } from './tables.ts';
 
 /** Each takes a request for a document of up to 1 MiB. */
 const DESCRIBED_MAX = 10;

@@ -1,20 +1,20 @@
 // Tells `status` and `verify` whether the running configuration differs from its file. The edge knows only the content
 // that it was last given, so the file of a local edge is read here.
 import { access } from 'node:fs/promises';
-import { meaningDigest } from '../../core/config/content-digest.ts';
-import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
-import type { ConfigDocument } from '../../core/config/schema/schema.ts';
-import { redactConfig, redactionErrors } from '../../core/config/secrets.ts';
-import type { ConfigFileStatus, Status, StatusProblem } from '../../core/control-plane/api/status.ts';
-import type { CliInvocation } from '../../core/monitoring/status/status-text.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { sentence } from '../../core/support/text/sentences.ts';
-import type { ApiClient } from '../../worker/api/client.ts';
-import { applyAdvice, saveAdvice } from '../start/config/config-warnings.ts';
-import { fileInUse } from '../start/config/file-in-use.ts';
-import { readNamedFile } from '../support/named-file.ts';
-import { shellQuoted } from '../support/shell-quoted.ts';
-import type { Connection } from './connection.ts';
+import { meaningDigest } from '../../../core/config/content-digest.ts';
+import { asSavedVersion, readDocument } from '../../../core/config/read-document.ts';
+import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
+import { redactConfig, redactionErrors } from '../../../core/config/secrets.ts';
+import type { ConfigFileStatus, Status, StatusProblem } from '../../../core/control-plane/api/status.ts';
+import type { CliInvocation } from '../../../core/monitoring/status/status-text.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { sentence } from '../../../core/support/text/sentences.ts';
+import type { ApiClient } from '../../../worker/api/client.ts';
+import { applyAdvice, saveAdvice } from '../../start/config/config-warnings.ts';
+import { fileInUse } from '../../start/config/file-in-use.ts';
+import { readNamedFile } from '../../support/named-file.ts';
+import { shellQuoted } from '../../support/shell-quoted.ts';
+import type { Connection } from '../support/connection.ts';
 
 /** Returns the status with `configFile` as it is on the disk, and a warning if that differs. */
 export async function withDrift(

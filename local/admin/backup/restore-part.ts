@@ -1,18 +1,18 @@
 // `roundel restore --namespace` and `--shard`: restore some keys of an export file into a deployment that keeps serving.
 // Existing keys stay, unless `--replace` purges a namespace first.
 import { randomUUID } from 'node:crypto';
-import type { RestoreTarget } from '../../core/control-plane/api/backup.ts';
-import { isStartedAt } from '../../core/control-plane/backup/backup-files.ts';
-import { RESTORE_PURGE } from '../../core/control-plane/backup/retention.ts';
-import { databasesOf } from '../../core/key-value/redis/databases.ts';
-import { fenceCeiling } from '../../core/replication/state/fence.ts';
-import { mayOverlap, slotRangesOf, slotsIn } from '../../core/sharding/slot-map.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { exportedWrites } from '../backup/read-export.ts';
-import { sendWrites } from '../backup/send-writes.ts';
-import { withRetriesAndTimeout } from '../backup/with-retries.ts';
+import type { RestoreTarget } from '../../../core/control-plane/api/backup.ts';
+import { isStartedAt } from '../../../core/control-plane/backup/backup-files.ts';
+import { RESTORE_PURGE } from '../../../core/control-plane/backup/retention.ts';
+import { databasesOf } from '../../../core/key-value/redis/databases.ts';
+import { fenceCeiling } from '../../../core/replication/state/fence.ts';
+import { mayOverlap, slotRangesOf, slotsIn } from '../../../core/sharding/slot-map.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { exportedWrites } from '../../backup/read-export.ts';
+import { sendWrites } from '../../backup/send-writes.ts';
+import { withRetriesAndTimeout } from '../../backup/with-retries.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from '../support/progress.ts';
 import { heldBackupsOf } from './held-backups.ts';
-import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
 import { checkCapacity, type Plan, refusal } from './restore-plan.ts';
 
 const NAMES_SHOWN_MAX = 20;

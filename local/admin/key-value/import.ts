@@ -1,18 +1,18 @@
 // `roundel kv import`: checks all of a wrangler bulk file, then reads it again and writes its entries. They are plain
 // puts, so running it again is safe.
 import { resolve } from 'node:path';
-import type { ExportedWrite } from '../../core/control-plane/backup/export-lines.ts';
-import { packWrites } from '../../core/control-plane/backup/write-batch.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { sendWrites } from '../backup/send-writes.ts';
-import { withRetriesAndTimeout } from '../backup/with-retries.ts';
-import { bulkEntries } from '../backup/wrangler-bulk.ts';
-import { keepHeapSmall } from '../support/keep-heap-small.ts';
-import { UnreadableFile } from '../support/named-file.ts';
-import { callersFolder } from '../support/repository.ts';
-import { StartError } from '../support/start-error.ts';
-import { type Cli, show } from './inspect.ts';
-import { keyCountText, Progress, thousands, withFailureMessage } from './progress.ts';
+import type { ExportedWrite } from '../../../core/control-plane/backup/export-lines.ts';
+import { packWrites } from '../../../core/control-plane/backup/write-batch.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { sendWrites } from '../../backup/send-writes.ts';
+import { withRetriesAndTimeout } from '../../backup/with-retries.ts';
+import { bulkEntries } from '../../backup/wrangler-bulk.ts';
+import { keepHeapSmall } from '../../support/keep-heap-small.ts';
+import { UnreadableFile } from '../../support/named-file.ts';
+import { callersFolder } from '../../support/repository.ts';
+import { StartError } from '../../support/start-error.ts';
+import { type Cli, show } from '../support/output.ts';
+import { keyCountText, Progress, thousands, withFailureMessage } from '../support/progress.ts';
 
 const SHOWN_MAX = 10;
 

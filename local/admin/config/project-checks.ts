@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { visit } from 'jsonc-parser';
-import type { Config } from '../../core/config/schema/schema.ts';
-import { isPrivateUrl } from '../support/local-address.ts';
-import { callersFolder } from '../support/repository.ts';
-import { readableWranglerFileIn } from '../support/wrangler-file.ts';
-import type { FieldErrors } from './failure.ts';
+import type { Config } from '../../../core/config/schema/schema.ts';
+import { isPrivateUrl } from '../../support/local-address.ts';
+import { callersFolder } from '../../support/repository.ts';
+import { readableWranglerFileIn } from '../../support/wrangler-file.ts';
+import type { FieldErrors } from '../support/failure.ts';
 
 /** wrangler tells its build command why it runs. */
 export const isInBuild = (env: NodeJS.ProcessEnv): boolean => Boolean(env.WRANGLER_COMMAND);

@@ -3,17 +3,17 @@
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { counted, plain } from '../../core/support/text/plain-text.ts';
-import { ApiError } from '../../worker/api/client.ts';
-import { PartChecker } from '../backup/export-file.ts';
-import { writePrivateFile } from '../backup/private-file.ts';
-import { withRetries } from '../backup/with-retries.ts';
-import { keepHeapSmall } from '../support/keep-heap-small.ts';
-import { UnreadableFile } from '../support/named-file.ts';
-import { callersFolder } from '../support/repository.ts';
-import { StartError, sentenceOf } from '../support/start-error.ts';
-import { type Cli, show } from './inspect.ts';
-import { keyCountText, Progress } from './progress.ts';
+import { counted, plain } from '../../../core/support/text/plain-text.ts';
+import { ApiError } from '../../../worker/api/client.ts';
+import { PartChecker } from '../../backup/export-file.ts';
+import { writePrivateFile } from '../../backup/private-file.ts';
+import { withRetries } from '../../backup/with-retries.ts';
+import { keepHeapSmall } from '../../support/keep-heap-small.ts';
+import { UnreadableFile } from '../../support/named-file.ts';
+import { callersFolder } from '../../support/repository.ts';
+import { StartError, sentenceOf } from '../../support/start-error.ts';
+import { type Cli, show } from '../support/output.ts';
+import { keyCountText, Progress } from '../support/progress.ts';
 
 export async function exportTo({ api, output }: Cli, file: string, consistency: string): Promise<void> {
   if (file === '-') throw new StartError('Cannot export to standard output: name a file');

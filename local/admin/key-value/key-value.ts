@@ -1,18 +1,18 @@
 // `roundel kv`: reads, writes and watches key-value data from the command line.
 import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../core/control-plane/api/kv.ts';
-import { valueText } from '../../core/support/bytes/value-text.ts';
-import { plain, visible } from '../../core/support/text/plain-text.ts';
-import { sleep } from '../../runtime/waiting.ts';
-import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
-import { isTransient } from '../backup/with-retries.ts';
-import { causeOf } from '../support/named-file.ts';
-import { StartError, sentenceOf } from '../support/start-error.ts';
+import type { BatchResult, GroupList, KeyList, NamespaceList } from '../../../core/control-plane/api/kv.ts';
+import { valueText } from '../../../core/support/bytes/value-text.ts';
+import { plain, visible } from '../../../core/support/text/plain-text.ts';
+import { sleep } from '../../../runtime/waiting.ts';
+import { type ApiClient, ApiError, kvPath } from '../../../worker/api/client.ts';
+import { isTransient } from '../../backup/with-retries.ts';
+import { causeOf } from '../../support/named-file.ts';
+import { StartError, sentenceOf } from '../../support/start-error.ts';
+import { Failure, refuseDotSegments } from '../support/failure.ts';
+import { type Cli, show } from '../support/output.ts';
+import { tableInParts } from '../support/tables.ts';
 import { eventsIn } from './event-stream.ts';
-import { Failure, refuseDotSegments } from './failure.ts';
-import { type Cli, show } from './inspect.ts';
-import { tableInParts } from './tables.ts';
 
 /** The delay before a watch that has ended is reopened. */
 const RECONNECT_MS = 1_000;

@@ -2,8 +2,8 @@
 // file, and only such a put may be undone by deploying the file as it was before.
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { PROJECT_FILE } from '../start/config/config-bytes.ts';
-import { callersFolder } from '../support/repository.ts';
+import { PROJECT_FILE } from '../../start/config/config-bytes.ts';
+import { callersFolder } from '../../support/repository.ts';
 
 const WRANGLER_FILES = ['wrangler.toml', 'wrangler.json', 'wrangler.jsonc'];
 

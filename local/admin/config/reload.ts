@@ -1,17 +1,17 @@
 // `roundel reload`: applies the configuration file of the local edge. Unlike a restart or SIGUSR2, it does so even if the
 // file is unchanged, and so discards changes made through the API.
 
-import { FILE_DIGEST_FIELD, FILE_FORCE_FIELD } from '../../core/config/file-headers.ts';
-import { documentDigest, nameHeader } from '../start/config/adopt-config.ts';
-import { configFile } from '../start/config/config-file.ts';
-import { secretsAdvice } from '../start/config/config-warnings.ts';
-import { fileInUse } from '../start/config/file-in-use.ts';
-import { describeServer } from '../start/restart/description.ts';
-import { sentenceOf } from '../support/start-error.ts';
+import { FILE_DIGEST_FIELD, FILE_FORCE_FIELD } from '../../../core/config/file-headers.ts';
+import { documentDigest, nameHeader } from '../../start/config/adopt-config.ts';
+import { configFile } from '../../start/config/config-file.ts';
+import { secretsAdvice } from '../../start/config/config-warnings.ts';
+import { fileInUse } from '../../start/config/file-in-use.ts';
+import { describeServer } from '../../start/restart/description.ts';
+import { sentenceOf } from '../../support/start-error.ts';
+import type { Connection } from '../support/connection.ts';
+import { Failure } from '../support/failure.ts';
+import type { Cli } from '../support/output.ts';
 import { replaceConfig } from './config.ts';
-import type { Connection } from './connection.ts';
-import { Failure } from './failure.ts';
-import type { Cli } from './inspect.ts';
 
 export async function reload(cli: Cli, { state }: Connection): Promise<void> {
   const { api, output } = cli;

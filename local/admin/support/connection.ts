@@ -4,15 +4,15 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { CONFIG_MS_MAX } from '../../core/control-plane/directory/snapshot-age.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../worker/api/client.ts';
-import { ADDRESS_FILE } from '../support/address-file.ts';
-import { isLoopbackUrl } from '../support/local-address.ts';
-import { readNamedText } from '../support/named-file.ts';
-import { callersFolder, stateFolderOf } from '../support/repository.ts';
-import { sentenceOf } from '../support/start-error.ts';
-import { serverPidOf } from '../workerd/state-folder.ts';
+import { CONFIG_MS_MAX } from '../../../core/control-plane/directory/snapshot-age.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { ApiClient, ApiError, type CallOptions, type FetchInit } from '../../../worker/api/client.ts';
+import { ADDRESS_FILE } from '../../support/address-file.ts';
+import { isLoopbackUrl } from '../../support/local-address.ts';
+import { readNamedText } from '../../support/named-file.ts';
+import { callersFolder, stateFolderOf } from '../../support/repository.ts';
+import { sentenceOf } from '../../support/start-error.ts';
+import { serverPidOf } from '../../workerd/state-folder.ts';
 import { devServerOf } from './dev-server.ts';
 import { Failure, type FieldErrors } from './failure.ts';
 

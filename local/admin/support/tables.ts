@@ -1,7 +1,7 @@
 // Formats responses of the control plane as tables and lines for a terminal. Names and reasons are untrusted, so they
 // are printed as plain text.
 import stringWidth from 'string-width';
-import { plain } from '../../core/support/text/plain-text.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
 
 type Cell = string | number | null | undefined;
 

@@ -2,19 +2,19 @@
 // hands over to restore-whole.ts or restore-part.ts, and reports what was restored.
 
 import { resolve } from 'node:path';
-import { slotOfKey } from '../../core/sharding/slot-map.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { entryKeyOf, verifyExport } from '../backup/read-export.ts';
-import { surveyExport } from '../backup/survey-export.ts';
-import { withRetriesAndTimeout } from '../backup/with-retries.ts';
-import { keepHeapSmall } from '../support/keep-heap-small.ts';
-import { UnreadableFile } from '../support/named-file.ts';
-import { callersFolder } from '../support/repository.ts';
-import { diffText } from './config.ts';
-import { Failure } from './failure.ts';
+import { slotOfKey } from '../../../core/sharding/slot-map.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { entryKeyOf, verifyExport } from '../../backup/read-export.ts';
+import { surveyExport } from '../../backup/survey-export.ts';
+import { withRetriesAndTimeout } from '../../backup/with-retries.ts';
+import { keepHeapSmall } from '../../support/keep-heap-small.ts';
+import { UnreadableFile } from '../../support/named-file.ts';
+import { callersFolder } from '../../support/repository.ts';
+import { diffText } from '../config/config.ts';
+import { Failure } from '../support/failure.ts';
+import { type Cli, show } from '../support/output.ts';
+import { keyCountText, Progress } from '../support/progress.ts';
 import { restoreAndReleaseHolds } from './held-backups.ts';
-import { type Cli, show } from './inspect.ts';
-import { keyCountText, Progress } from './progress.ts';
 import { countExisting } from './restore-counts.ts';
 import { checkNamespaces, checkTarget, differingText, restorePart, slotsOfShards } from './restore-part.ts';
 import { type Plan, refusal } from './restore-plan.ts';

@@ -1,13 +1,13 @@
 // What the steps of `roundel restore` share: the `Plan` (the verified export file and what is known about the target
 // deployment), the check that the data fits into the shards, and the error messages.
-import type { RestoreTarget } from '../../core/control-plane/api/backup.ts';
-import type { EntryAddress } from '../../core/control-plane/backup/export-lines.ts';
-import { overflowOf } from '../../core/control-plane/backup/restore-capacity.ts';
-import type { VerifiedExport } from '../backup/read-export.ts';
-import type { Survey } from '../backup/survey-export.ts';
-import { StartError } from '../support/start-error.ts';
-import type { Cli } from './inspect.ts';
-import { thousands } from './progress.ts';
+import type { RestoreTarget } from '../../../core/control-plane/api/backup.ts';
+import type { EntryAddress } from '../../../core/control-plane/backup/export-lines.ts';
+import { overflowOf } from '../../../core/control-plane/backup/restore-capacity.ts';
+import type { VerifiedExport } from '../../backup/read-export.ts';
+import type { Survey } from '../../backup/survey-export.ts';
+import { StartError } from '../../support/start-error.ts';
+import type { Cli } from '../support/output.ts';
+import { thousands } from '../support/progress.ts';
 
 export interface Plan extends Cli {
   /** As the user named it. */

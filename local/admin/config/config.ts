@@ -2,26 +2,26 @@
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { type ConfigDiff, diffConfigs } from '../../core/config/diff.ts';
-import { asSavedVersion, readDocument } from '../../core/config/read-document.ts';
-import { REDACTED, redactConfig } from '../../core/config/secrets.ts';
-import { DOCUMENT_BYTES_MAX } from '../../core/config/validate/document-size.ts';
-import type { ParsedConfig } from '../../core/config/validate/parse-config.ts';
-import type { ConfigChanged, ConfigVersion, DryRun } from '../../core/control-plane/api/config.ts';
-import { resizeSentence } from '../../core/monitoring/status/job-sentences.ts';
-import { counted, plain, visible } from '../../core/support/text/plain-text.ts';
-import { type ApiClient, ApiError, type ChangeOptions, versionTag } from '../../worker/api/client.ts';
-import { nameHeader } from '../start/config/adopt-config.ts';
-import { PROJECT_FILE } from '../start/config/config-bytes.ts';
-import { causeOf } from '../support/named-file.ts';
-import { callersFolder } from '../support/repository.ts';
-import { shellQuoted } from '../support/shell-quoted.ts';
-import { StartError } from '../support/start-error.ts';
-import { Failure, type FieldErrors } from './failure.ts';
-import { type Cli, type Output, show } from './inspect.ts';
+import { type ConfigDiff, diffConfigs } from '../../../core/config/diff.ts';
+import { asSavedVersion, readDocument } from '../../../core/config/read-document.ts';
+import { REDACTED, redactConfig } from '../../../core/config/secrets.ts';
+import { DOCUMENT_BYTES_MAX } from '../../../core/config/validate/document-size.ts';
+import type { ParsedConfig } from '../../../core/config/validate/parse-config.ts';
+import type { ConfigChanged, ConfigVersion, DryRun } from '../../../core/control-plane/api/config.ts';
+import { resizeSentence } from '../../../core/monitoring/status/job-sentences.ts';
+import { counted, plain, visible } from '../../../core/support/text/plain-text.ts';
+import { type ApiClient, ApiError, type ChangeOptions, versionTag } from '../../../worker/api/client.ts';
+import { nameHeader } from '../../start/config/adopt-config.ts';
+import { PROJECT_FILE } from '../../start/config/config-bytes.ts';
+import { causeOf } from '../../support/named-file.ts';
+import { callersFolder } from '../../support/repository.ts';
+import { shellQuoted } from '../../support/shell-quoted.ts';
+import { StartError } from '../../support/start-error.ts';
+import { Failure, type FieldErrors } from '../support/failure.ts';
+import { type Cli, type Output, show } from '../support/output.ts';
+import { percent } from '../support/tables.ts';
 import { bundlingProblems } from './project-checks.ts';
 import { isProjectContent } from './project-file.ts';
-import { percent } from './tables.ts';
 import { upgradeNotice } from './upgrade-notice.ts';
 
 /**
@@ -44,7 +44,7 @@ export async function tryConfig({ api, output }: Cli, file: string, withDiff: bo
 
 /** The schema is imported on demand, since other commands leave the validation to the edge. */
 async function parsedConfigOf(content: Uint8Array): Promise<ParsedConfig> {
-  const { parseConfig } = await import('../../core/config/validate/parse-config.ts');
+  const { parseConfig } = await import('../../../core/config/validate/parse-config.ts');
   const { value } = parseFile(content);
   return parseConfig(asSavedVersion(value)?.config ?? value);
 }

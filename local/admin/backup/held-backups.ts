@@ -1,12 +1,12 @@
 // `roundel backups`: lists, holds and releases backups. After a loss, the last backup may be the only copy of the data, so
 // it is held (exempt from pruning) until it is restored or released.
 import { basename } from 'node:path';
-import type { HeldBackups } from '../../core/control-plane/api/backup.ts';
-import { plain } from '../../core/support/text/plain-text.ts';
-import { type ApiClient, ApiError } from '../../worker/api/client.ts';
-import { withRetriesAndTimeout } from '../backup/with-retries.ts';
-import { type Cli, show } from './inspect.ts';
-import { keyCountText } from './progress.ts';
+import type { HeldBackups } from '../../../core/control-plane/api/backup.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { type ApiClient, ApiError } from '../../../worker/api/client.ts';
+import { withRetriesAndTimeout } from '../../backup/with-retries.ts';
+import { type Cli, show } from '../support/output.ts';
+import { keyCountText } from '../support/progress.ts';
 
 export async function showHeld({ api, output }: Cli): Promise<void> {
   show(output, await api.heldBackups(), (all) => heldText(all) || 'No backup awaits a restore\n');

@@ -1,9 +1,9 @@
 // For `roundel restore --dry-run`: counts the deployment's keys that a restore would keep, overwrite or discard.
-import { plain } from '../../core/support/text/plain-text.ts';
-import { type ApiClient, ApiError, kvPath } from '../../worker/api/client.ts';
-import { goneOf } from '../backup/read-export.ts';
-import { sendWrites } from '../backup/send-writes.ts';
-import { allNames } from './key-value.ts';
+import { plain } from '../../../core/support/text/plain-text.ts';
+import { type ApiClient, ApiError, kvPath } from '../../../worker/api/client.ts';
+import { goneOf } from '../../backup/read-export.ts';
+import { sendWrites } from '../../backup/send-writes.ts';
+import { allNames } from '../key-value/key-value.ts';
 import { selectedEntries } from './restore-part.ts';
 import type { Plan } from './restore-plan.ts';
 
