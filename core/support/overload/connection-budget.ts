@@ -23,6 +23,11 @@ const SETTLE_MS = 3_000;
 /** How fast an idle workerd accepts connections. */
 const ACCEPTS_PER_MS_MAX = 25;
 const CHECK_MS_MIN = 5;
+/**
+ * A few descriptors come and go by themselves. So a full process needs room for more connections than this, or it would
+ * pass a readiness probe and refuse the next visitor.
+ */
+const REOPENING_ROOM = 2;
 /** Fewer connections cause no backlog (backlog.ts). */
 const CROWD = 256;
 
@@ -61,6 +66,7 @@ export class ConnectionBudget {
   readonly #guaranteed: number;
   #descriptors = 0;
   #queued = 0;
+  #roomMin = 0;
   /** The memory of all processes at the first census of this crowd. */
   #keptBytes: number | null = null;
   #census = { descriptors: 0, accepted: 0 };
@@ -74,6 +80,7 @@ export class ConnectionBudget {
 
   /** `queued`: a busy workerd leaves connections in the accept queue for a while, and then accepts all at once. */
   record(descriptors: number, queued: number): void {
+    this.#roomMin = this.shortage === 'descriptors' ? REOPENING_ROOM : 0;
     [this.#descriptors, this.#queued] = [descriptors, queued];
     if (this.isCrowded) return;
     this.#keptBytes = null;
@@ -105,7 +112,7 @@ export class ConnectionBudget {
 
   /** Why the process is full, or null. */
   get shortage(): Shortage | null {
-    if (this.#descriptorRoom <= 0) return 'descriptors';
+    if (this.#descriptorRoom <= this.#roomMin) return 'descriptors';
     return this.#memoryRoom <= 0 ? 'memory' : null;
   }
 

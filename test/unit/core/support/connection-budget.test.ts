@@ -40,7 +40,12 @@ it.each([
   ['which is free as soon as they are closed', { descriptors: 7_000, accepted: 100 }, 300, 6_800],
   ["a predecessor's connections have no descriptors here", { descriptors: 3_000, accepted: 9_000 }, 0, 4_000],
 ])('%s', (_, census, queued, fullAt) => {
-  expect(areFull(budgetAfter(census, queued), [fullAt, fullAt - 2])).toEqual([true, false]);
+  expect(areFull(budgetAfter(census, queued), [fullAt - 2, fullAt])).toEqual([false, true]);
+});
+
+it('stays full until it has room for more than two connections', () => {
+  const counts = [3_998, 4_000, 3_998, 3_996, 3_994, 3_998];
+  expect(areFull(budgetAfter(null), counts)).toEqual([false, true, true, true, false, false]);
 });
 
 it('forgets the census when the crowd has left', () => {
