@@ -25,6 +25,8 @@ export interface BackendState {
   silenceProbedAt: number;
   /** The attempts that clients have left before it responded to anybody, and when the latest was left; epoch ms. */
   abandoned: { readonly count: number; readonly at: number };
+  /** Writes that go on although their clients have left. */
+  readonly abandonedWrites: ExpiringPermits;
   /** Until when a retest may be running; epoch ms. */
   retestEndsAt: number;
   /** When the last connect probe started (epoch ms), and the last probe's result. */
@@ -41,6 +43,7 @@ export function newBackendState(): BackendState {
     sameStatuses: 0,
     silenceProbedAt: Number.NEGATIVE_INFINITY,
     abandoned: { count: 0, at: 0 },
+    abandonedWrites: new ExpiringPermits(),
     retestEndsAt: 0,
     probeStartedAt: 0,
     lastProbe: null,

@@ -251,6 +251,13 @@ describe('a server that has been full', WITH_ADMISSION, () => {
 
   const ALL = Object.keys(WAYS) as Way[];
 
+  /** Each serving process lets eight writes go on, because their responses may purge the cached page. */
+  function respondToLastWrites({ held }: Service, serving: number): void {
+    const open = held.filter(({ closed }) => !closed);
+    if (open.length > 8 * serving) return;
+    for (const response of open) if (response.req.method === 'POST') response.end();
+  }
+
   async function recover(test: TestContext, processes: number, rounds: readonly (readonly Way[])[]) {
     const service = await startLimited(test, ['--processes', `${processes}`], {}, 1_024);
     const { held, upgraded, workerd } = service;
@@ -266,6 +273,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
           for (const response of held)
             if (response.req.method === 'GET' && !response.headersSent) response.end();
           for (const socket of upgraded) if (socket.resume().readableEnded) socket.end();
+          respondToLastWrites(service, Math.max(1, processes - 1));
           return (
             held.every(({ closed }) => closed) &&
             opened.every(({ socket }) => socket.closed) &&

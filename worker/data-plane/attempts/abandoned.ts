@@ -8,6 +8,11 @@ import type { Permit } from './permit.ts';
 /** After this many clients have left a backend that has responded to nobody since, it may be frozen. */
 const ABANDONED_MAX = 3;
 
+/** Further writes are cancelled, or a crowd that has left would keep the server full and the backend busy. */
+const ABANDONED_WRITES_MAX = 8;
+/** In case the runtime ends a request without notice. */
+const ABANDONED_WRITE_TTL_MS = 600_000;
+
 function abandonedInSilence(backend: RuntimeBackend): number {
   const { count, at } = backend.state.abandoned;
   return backend.record().respondedAt < at ? count : 0;
@@ -45,17 +50,21 @@ export function abortIfAbandoned(
     state.client.hasGivenUp = true;
     attempt.abort();
   };
+  const { abandonedWrites } = backend.state;
   let isStopped = false;
+  let release = (): void => {};
   const stopWatching = edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
     const mayPurge =
       !hasResponded &&
       mayInvalidate(request.method) &&
       ctx.snapshot.config.routes.some(({ cache }) => cache.enabled);
-    if (mayPurge) void isCacheEmpty(ctx).then((isEmpty) => isEmpty && !isStopped && abort());
-    else abort();
+    if (!mayPurge || abandonedWrites.count(edge.now()) >= ABANDONED_WRITES_MAX) return abort();
+    release = abandonedWrites.acquire(edge.now(), ABANDONED_WRITE_TTL_MS);
+    void isCacheEmpty(ctx).then((isEmpty) => isEmpty && !isStopped && abort());
   });
   return () => {
     isStopped = true;
     stopWatching();
+    release();
   };
 }
