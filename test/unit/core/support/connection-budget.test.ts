@@ -43,8 +43,8 @@ it.each([
   expect(areFull(budgetAfter(census, queued), [fullAt - 2, fullAt])).toEqual([false, true]);
 });
 
-it('stays full until it has room for more than two connections', () => {
-  const counts = [3_998, 4_000, 3_998, 3_996, 3_994, 3_998];
+it('stays full until it has room for more than eight connections', () => {
+  const counts = [3_998, 4_000, 3_998, 3_984, 3_982, 3_998];
   expect(areFull(budgetAfter(null), counts)).toEqual([false, true, true, true, false, false]);
 });
 
