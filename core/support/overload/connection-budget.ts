@@ -27,7 +27,7 @@ const CHECK_MS_MIN = 5;
  * A few descriptors come and go by themselves. So a full process needs room for more connections than this, or it would
  * pass a readiness probe and refuse the next visitor.
  */
-const REOPENING_ROOM = 8;
+export const REOPENING_ROOM = 8;
 /** Fewer connections cause no backlog (backlog.ts). */
 const CROWD = 256;
 

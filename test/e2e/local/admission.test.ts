@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { seededRandom } from '../../../core/random.ts';
-import { connectionsMaxOf } from '../../../core/support/overload/connection-budget.ts';
+import { connectionsMaxOf, REOPENING_ROOM } from '../../../core/support/overload/connection-budget.ts';
 import { whyNoDiversion } from '../../../local/supervision/admission/diversion.ts';
 import { repository } from '../../../local/support/repository.ts';
 import { callEdge } from '../../../local/workerd/call-edge.ts';
@@ -24,6 +24,7 @@ const HELD_COUNT = MAX - 64;
 const START = [process.execPath, join(repository, 'local/start.ts')];
 
 type Service = Awaited<ReturnType<typeof startService>>;
+type Connection = Awaited<ReturnType<typeof openConnection>>;
 
 const startLimited = (test: TestContext, args: readonly string[] = [], env = {}, limit = LIMIT) =>
   startService(test, { command: ['sh', '-c', `ulimit -n ${limit} && exec "$@"`, 'sh', ...START], args, env });
@@ -31,12 +32,13 @@ const startLimited = (test: TestContext, args: readonly string[] = [], env = {},
 /** The origin holds a POST without making other requests wait for it. */
 const HELD = 'POST /held HTTP/1.1\r\nHost: edge\r\nContent-Length: 0\r\n\r\n';
 
+const isOpen = ({ socket, received }: Connection) => !socket.destroyed && received() === '';
+
 /** Opens connections whose requests the origin holds, a few at a time, until `count` have reached it. */
 async function hold({ port, held }: Service, count: number) {
-  const opened: Awaited<ReturnType<typeof openConnection>>[] = [];
-  // A connection is refused if new sockets to the backend are still taken for clients.
-  const isOpen = ({ socket, received }: (typeof opened)[number]) => !socket.destroyed && received() === '';
+  const opened: Connection[] = [];
   const before = held.length;
+  // A connection is refused if new sockets to the backend are still taken for clients.
   await waitUntil(async () => {
     const waiting = opened.filter(isOpen).length - (held.length - before);
     const batch = waiting > 0 ? 0 : Math.min(32, count - held.length);
@@ -49,7 +51,10 @@ async function hold({ port, held }: Service, count: number) {
 const untilStatus = ({ call }: Pick<Service, 'call'>, status: number) =>
   waitUntil(async () => (await call('/version')).status === status);
 
-/** Some of the connections are Redis clients. Requests alone would use up the descriptors at a number that varies. */
+/**
+ * Some of the connections are Redis clients. Requests alone would use up the descriptors at a number that varies.
+ * A process that has been full does not reopen for its last few connections, so those are only offered.
+ */
 async function fill(service: Service) {
   let clients = 0;
   while (clients < MAX - HELD_COUNT) {
@@ -58,12 +63,14 @@ async function fill(service: Service) {
     if (received().startsWith('+OK')) clients++;
     else expect(received()).toMatch(/^(-ERR max|$)/);
   }
-  const opened = await hold(service, HELD_COUNT);
+  const opened = await hold(service, HELD_COUNT - 2 * REOPENING_ROOM);
   await waitUntil(async () => {
-    await service.call('/version');
-    return (await service.events('connections-refused')).length > 0;
+    const connection = await openConnection(service.port, HELD);
+    await waitUntil(() => service.held.length > opened.length || !isOpen(connection));
+    if (isOpen(connection)) opened.push(connection);
+    return !isOpen(connection) && opened.length >= HELD_COUNT - REOPENING_ROOM;
   });
-  await untilStatus(service, 503);
+  await waitUntil(async () => (await service.events('connections-refused')).length > 0);
   return opened;
 }
 
@@ -83,7 +90,7 @@ describe('a full server', WITH_ADMISSION, () => {
     const refusals = await Promise.all(Array.from({ length: 100 }, () => responseTo(port, HELD)));
     expect(new Set(refusals).size).toBe(1);
     expect(refusals[0]).toMatch(/^HTTP\/1.1 503 .*\r\nRetry-After: 1\r\n.*\r\n\r\n.+/s);
-    expect(held).toHaveLength(HELD_COUNT);
+    expect(held).toHaveLength(opened.length);
     expect(await responseTo(port, 'HEAD / HTTP/1.1\r\nHost: edge\r\n\r\n')).toMatch(/ 503 .*\r\n\r\n$/s);
     expect((await call('/', 'PUT', 'x'.repeat(2_000_000))).status).toBe(503);
     expect(await responseTo(port, '')).toBe(refusals[0]);
@@ -128,7 +135,7 @@ describe('a full server', WITH_ADMISSION, () => {
     await waitUntil(() => opened.every(({ received }) => received().includes('late')));
     for (const { socket } of [...opened, ...uploads]) socket.destroy();
     await untilStatus(service, 200);
-    expect(held).toHaveLength(HELD_COUNT);
+    expect(held).toHaveLength(opened.length);
     expect(await service.events('process-crashed')).toEqual([]);
   });
 
@@ -230,7 +237,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
   /** Opens connections in these ways, at random, until every visitor is refused. */
   async function fillWith(service: Service, ways: readonly Way[], seed: number) {
     const random = seededRandom(seed);
-    const opened: Awaited<ReturnType<typeof openConnection>>[] = [];
+    const opened: Connection[] = [];
     await waitUntil(async () => {
       for (let i = 0; i < 16; i++)
         opened.push(await WAYS[ways[Math.floor(random.next() * ways.length)] as Way](service));
@@ -342,7 +349,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
     const env = { NODE_OPTIONS: `--import=${preload}`, TEST_MEMORY_BYTES: `${limitBytes}` };
     const service = await startService(test, { env });
     const body = Buffer.alloc(16 * 2 ** 20);
-    const stalled: Awaited<ReturnType<typeof openConnection>>[] = [];
+    const stalled: Connection[] = [];
     let [peakBytes, refusals] = [0, 0];
     // Without the limit, 600 of these take about 1 GB.
     await waitUntil(
