@@ -21,7 +21,7 @@ export const affinitySchema = z.strictObject({
   ttlSeconds: integer(1, 31_536_000)
     .default(3_600)
     .describe(
-      '`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it. A WebSocket or event stream extends it to the end of the browser session.',
+      '`Max-Age` of the cookie in seconds. Requests in the second half of that time renew it. A WebSocket or event stream extends it to at least 30 days.',
     ),
   sameSite: z
     .string()
