@@ -3,6 +3,7 @@
 import { evictDurableObject, runInDurableObject as runInObject } from 'cloudflare:test';
 import { describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../core/config/schema/schema.ts';
+import { VERSION } from '../../core/version.ts';
 import { VERSIONS_MAX, VersionStore } from '../../durable-objects/directory/version-store.ts';
 import type { DirectoryRpc } from '../../durable-objects/interfaces/directory.ts';
 import { eventually } from '../support/eventually.ts';
@@ -304,6 +305,16 @@ describe('a snapshot for an edge', () => {
       health: null,
       shardMap: null,
     });
+  });
+
+  it('contains the same version again if another release has given it its defaults', async () => {
+    const { directory } = freshDirectory();
+    const known = { ...KNOWS_NOTHING, version: await versionAfter(replace(directory, web())) };
+    const sent = async (parsedBy: string | null) => {
+      const reply = await directory.snapshot({ ...known, parsedBy });
+      return reply.config && reply.parsedBy;
+    };
+    expect([await sent(null), await sent('0.1.0'), await sent(VERSION)]).toEqual([VERSION, VERSION, null]);
   });
 
   it('names the deployment by a unique id that never changes', async () => {

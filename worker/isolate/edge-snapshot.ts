@@ -23,6 +23,8 @@ export interface EdgeSnapshot {
   /** The version since which the staleness bound has its value. */
   readonly boundSince: number;
   readonly config: Config;
+  /** The release whose defaults `config` has. */
+  readonly parsedBy?: string | undefined;
   /** For each route of `config`: since when it has had its URLs and pools, epoch ms. Absent if that is unknown. */
   readonly routedSince?: readonly number[] | undefined;
   readonly health: HealthStatuses;
@@ -71,6 +73,7 @@ export function merge(known: EdgeSnapshot | null, update: SnapshotUpdate): EdgeS
     healthEpoch: isNewerHealth ? update.healthEpoch : (known?.healthEpoch ?? update.healthEpoch),
     config: members === undefined ? config : withDiscoveredBackends(config, members),
     ...(members && { members }),
+    parsedBy: isNewerConfig ? update.parsedBy : known?.parsedBy,
     routedSince: isNewerConfig ? update.routedSince : known?.routedSince,
     health,
     enabledAt: isNewerHealth ? update.enabledAt : known?.enabledAt,

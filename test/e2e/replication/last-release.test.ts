@@ -4,7 +4,9 @@
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
+import { parseConfig } from '../../../core/config/validate/parse-config.ts';
 import { repository } from '../../../local/support/repository.ts';
 import { Cluster } from '../../../tools/bench/torture/cluster/servers.ts';
 import { startSite } from '../../../tools/bench/torture/cluster/site.ts';
@@ -141,12 +143,21 @@ it('a cluster is upgraded one server after another without a failed page', needs
       if (edge) expect(await redis(edge.api, 'INCR', 'counter')).toBe(++count);
   };
   await countAtEachServer();
-  for (const server of cluster.servers) {
+  // The servers before the last one get their configuration from a Directory of the last release.
+  const last = cluster.holderOf('Directory', 'directory');
+  if (!last) throw new Error('No server has the Directory');
+  for (const server of [...cluster.others(last), last]) {
     await server.stop();
     await countAtEachServer();
     await server.start({ checkout: repository });
     await waitUntil(() => balancer.isUp(server));
     await countAtEachServer();
+  }
+  const parsed = parseConfig(site.config);
+  const defaults = parsed.ok ? parsed.config.pools.web?.timeouts : null;
+  for (const { edge } of cluster.servers) {
+    const explain = async () => (await edge?.api.explain({ url: 'http://site.test/' }))?.plan?.timeouts;
+    await waitUntil(async () => isDeepStrictEqual(await explain(), defaults));
   }
   await balancer.expectNoFailedPage();
 });

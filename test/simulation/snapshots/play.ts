@@ -5,6 +5,7 @@ import type { Config } from '../../../core/config/schema/schema.ts';
 import { PollRate } from '../../../core/control-plane/directory/shared-checks.ts';
 import { seededRandom } from '../../../core/random.ts';
 import { CLOCK_SLACK_MS } from '../../../core/support/time/clock-slack.ts';
+import { VERSION } from '../../../core/version.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { Waits } from '../../../runtime/waits.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
@@ -70,6 +71,7 @@ export async function playSnapshots(setting: WorldSetting): Promise<WorldOutcome
       healthEpoch,
       boundSince: 0,
       config: query.version === version ? null : config,
+      parsedBy: VERSION,
       health: query.healthEpoch === healthEpoch ? null : { [healthEpoch]: {} },
       shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
       ...(rate.recordPoll(nowMs) && { isBusy: true }),

@@ -6,6 +6,7 @@ import {
   waitingForWitnessesMessage,
 } from '../../../core/control-plane/directory/refusals.ts';
 import { SuccessLog } from '../../../core/load-balancing/health/success-log.ts';
+import { VERSION } from '../../../core/version.ts';
 import type { SnapshotReply, SnapshotRequest } from '../../../durable-objects/interfaces/directory.ts';
 import { Waits } from '../../../runtime/waits.ts';
 import { SnapshotSource } from '../../../worker/isolate/config-snapshot.ts';
@@ -18,6 +19,7 @@ function setUp(configMs = 2_000, missingBindings: string | null = null, isSuperv
   const directory = {
     version: 1,
     healthEpoch: 0,
+    release: VERSION as string | undefined,
     /** How many ms a reply takes; null if it never comes. */
     latencyMs: 1 as number | null,
     fails: false,
@@ -48,10 +50,13 @@ function setUp(configMs = 2_000, missingBindings: string | null = null, isSuperv
         queries.push(query);
         if (nowMs < directory.startsUntil && query.acceptsProvisional) {
           await sleep(1);
-          return { ...replyTo(query, directory.storedVersion, 0, configMs), isProvisional: true };
+          return {
+            ...replyTo(query, directory.storedVersion, 0, configMs, directory.release),
+            isProvisional: true,
+          };
         }
         if (nowMs < directory.startsUntil) await sleep(directory.startsUntil - nowMs);
-        const reply = replyTo(query, directory.version, directory.healthEpoch, configMs);
+        const reply = replyTo(query, directory.version, directory.healthEpoch, configMs, directory.release);
         if (directory.latencyMs === null) return new Promise<never>(() => {});
         await sleep(directory.latencyMs);
         if (directory.fails)
@@ -101,6 +106,7 @@ function replyTo(
   version: number,
   healthEpoch: number,
   configMs: number,
+  release: string | undefined,
 ): SnapshotReply {
   const shards: Config['shards'] = { count: 1, replicas: 1, regions: ['weur'] };
   const config: Config = {
@@ -113,11 +119,14 @@ function replyTo(
     accessLog: { sampleRatio: 0, query: [], headers: [] },
     alerts: [],
   };
+  const isKnown =
+    query.version === version && (!release || [undefined, release].includes(query.parsedBy as string));
   return {
     version,
     healthEpoch,
     boundSince: 0,
-    config: query.version === version ? null : config,
+    config: isKnown ? null : config,
+    parsedBy: release,
     health: query.healthEpoch === healthEpoch ? null : {},
     shardMap: query.mapEpoch === 1 ? null : { epoch: 1, slots: [], groups: [] },
   };
@@ -454,4 +463,27 @@ it('does not keep querying a Directory that fails for a binding which this Worke
   expect(await queriesOf(lacks, 'unreachable')).toBeGreaterThan(1);
   // The deployment that adds the binding may reach the Directory later than this isolate.
   expect(await queriesOf(null, lacks)).toBeGreaterThan(1);
+});
+
+it("gets the same version again with this release's defaults, even if shards confirm its snapshot", async () => {
+  const { source, directory, queries, getCurrent, advance } = setUp();
+  const serve = async (seconds: number) => {
+    const before = queries.length;
+    for (let i = 0; i < seconds; i++) {
+      await advance(1_000);
+      source.observeVersions(1, 0, { mapEpoch: 1, at: Number.MAX_SAFE_INTEGER });
+      await getCurrent();
+    }
+    return queries.length - before;
+  };
+  directory.release = undefined;
+  await getCurrent();
+  const { config } = source.peek() ?? {};
+  expect(await serve(22)).toBe(4);
+  expect(source.peek()?.config).toBe(config);
+
+  directory.release = VERSION;
+  expect(await serve(22)).toBe(1);
+  expect(source.peek()).toMatchObject({ version: 1, parsedBy: VERSION });
+  expect(source.peek()?.config).not.toBe(config);
 });
