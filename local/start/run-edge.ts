@@ -148,8 +148,8 @@ export async function publishEdge(
   const isChanged = given?.type === 'origins' && current !== null && !isSameConfig(current, given);
   if (isChanged) {
     warn(
-      'the configuration was changed after the first start with these origins, and stays so: ' +
-        `${ROUNDEL} config history${flags} lists the versions to roll back to`,
+      'the running configuration is kept, although it differs from the one that these origins give: ' +
+        `${ROUNDEL} config history${flags} lists its versions`,
     );
   }
   if (options.backups !== null && current !== null && current.backup === undefined) {
