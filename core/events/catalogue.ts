@@ -597,7 +597,7 @@ export const CATALOGUE = {
 
   'server-started': {
     severity: 'info',
-    when: 'the server has started, `detail.durationMs` after it was stopped; that is 0 if it was not stopped in order before',
+    when: 'the server has started; `detail.durationMs` is the time since it was stopped, or 0 if it was not stopped in order',
     message: ({ durationMs }: With<'durationMs'>) =>
       durationMs === 0 ? null : `the server was down for ${formatDuration(durationMs)}`,
     isFromHost: true,

@@ -37,7 +37,13 @@ export function Changes({ changes }: { readonly changes: ConfigDiff }) {
 }
 
 /** What a version has changed, as sentences until the user asks for the details. */
-export function VersionChanges({ version, max }: { readonly version: number; readonly max: number }) {
+interface VersionChangesProps {
+  readonly version: number;
+  readonly max: number;
+  readonly onOpen?: () => void;
+}
+
+export function VersionChanges({ version, max, onOpen }: VersionChangesProps) {
   const changes = useConfigChanges(version);
   const [detailed, setDetailed] = useState<number | null>(null);
   if (changes === null) return null;
@@ -47,11 +53,15 @@ export function VersionChanges({ version, max }: { readonly version: number; rea
     );
   if (detailed === version) return <Changes changes={changes} />;
   const sentences = changeSentences(changes);
+  const open = () => {
+    setDetailed(version);
+    onOpen?.();
+  };
   return (
     <div class="changes">
       <p>
         {sentences.slice(0, max).join('. ')}.{' '}
-        <button type="button" class="plain" onClick={() => setDetailed(version)}>
+        <button type="button" class="plain" onClick={open}>
           {sentences.length > max ? count(sentences.length - max, 'more change') : 'Details'}
         </button>
       </p>

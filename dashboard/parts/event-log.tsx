@@ -26,7 +26,8 @@ export function EventLog({ title, class: more = '', isWanted = () => true, known
   const action = useAction();
   const [max, setMax] = useState(SHOWN);
   const [isWhole, setWhole] = useState(false);
-  // Once the user has gone back, new events do not push out the old ones.
+  const [openedAt, setOpenedAt] = useState(Number.POSITIVE_INFINITY);
+  // Once the user has gone back or opened an event, new events do not push out the old ones.
   const opened = useRef<readonly ApiEvent[] | null>(null);
   const all = joinEvents(opened.current, value ?? [], Number.POSITIVE_INFINITY);
   if (opened.current !== null) opened.current = all;
@@ -41,16 +42,20 @@ export function EventLog({ title, class: more = '', isWanted = () => true, known
       opened.current = [...opened.current, ...page.events];
       setWhole(page.cursor === null);
     }
-    setMax(max + MORE);
+    setMax(Math.max(max, shown.length) + MORE);
+  };
+  const keep = (at: number) => {
+    opened.current = all;
+    setOpenedAt(Math.min(openedAt, at));
   };
   const shown = lines
-    .slice(0, max)
+    .filter(({ at }, index) => index < max || at >= openedAt)
     .map((line) => (line.version === knownVersion ? { ...line, version: null } : line));
   return (
     <Section title={title} class={more} error={error}>
       {value !== null && lines.length === 0 && <p class="soft">No {hasUnread && 'recent '}events.</p>}
-      <Events lines={shown} />
-      {(lines.length > max || hasUnread) && (
+      <Events lines={shown} onOpen={keep} />
+      {(lines.length > shown.length || hasUnread) && (
         <button type="button" class="plain" disabled={action.isRunning} onClick={() => void showOlder()}>
           Show older events
         </button>

@@ -6,7 +6,13 @@ import { VersionChanges } from './changes.tsx';
 import type { Line } from './event-lines.ts';
 import { Sign } from './sign.tsx';
 
-export function Events({ lines }: { readonly lines: readonly Line[] }) {
+interface EventsProps {
+  readonly lines: readonly Line[];
+  /** The user has opened the details of the line with this time. */
+  readonly onOpen: (at: number) => void;
+}
+
+export function Events({ lines, onOpen }: EventsProps) {
   const nowMs = useNow();
   let day = 'Today';
   return (
@@ -28,7 +34,7 @@ export function Events({ lines }: { readonly lines: readonly Line[] }) {
                   ({times} times since {clock.moment(since, nowMs)})
                 </span>
               )}
-              {version !== null && <VersionChanges version={version} max={2} />}
+              {version !== null && <VersionChanges version={version} max={2} onOpen={() => onOpen(at)} />}
             </div>
           </li>
         );

@@ -28,9 +28,12 @@ export async function showEvents({ api, output }: Cli, limit: number, follow: bo
   }
 }
 
+/** The rest of an event's description explains its fields. */
+const summaryOf = (type: string): string => definitionOf(type).when.split(';')[0] || type;
+
 /** An event that needs no attention has no message of its own. */
-const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
-  `${clockTime(at, Date.now())}  ${plain(words ?? `${subject}: ${definitionOf(type).when || type}`)}\n`;
+export const lineOf = ({ at, type, subject, words }: ApiEvent): string =>
+  `${clockTime(at, Date.now())}  ${plain(words ?? `${subject}: ${summaryOf(type)}`)}\n`;
 
 export async function showRequest({ api, output }: Cli, requestId: string): Promise<void> {
   const { events, request } = await api.events({ requestId });

@@ -9,12 +9,15 @@ import { clockTime, table } from './support/tables.ts';
 /** Returns nothing if no response had a reason. Below the tables, each reason is explained once, the costliest first. */
 export function notCachedParts({ routes, urls }: NotCachedReport, nowMs: number): string[] {
   if (routes.length === 0) return [];
+  // A URL has a row for each route that has served it.
+  const nameOf = (route: string, url?: string) =>
+    url === undefined ? route : routes.length > 1 ? `${url} (${route})` : url;
   const tableOf = (head: string, all: readonly (NotCachedReport['routes'][number] & { url?: string })[]) =>
     table(
       [head, 'requests', 'last seen', 'reason', 'header'],
       all.flatMap(({ route, url, reasons }) =>
         reasons.map((one, i) => [
-          i === 0 ? (url ?? route) : '',
+          i === 0 ? nameOf(route, url) : '',
           one.requests,
           clockTime(one.lastAt, nowMs),
           one.reason,

@@ -149,6 +149,8 @@ function faultOf(
     return { backend, type: 'down', what, since: seen.since, event: failed, isSlow };
   }
   if (failed === null || nowMs - failed.at > RECENT_MS) return null;
+  // The failure belongs to an outage that is over.
+  if (seen?.state === 'healthy' && (seen.since ?? 0) > failed.at) return null;
   const what = backendFails(subject, detailOf(failed).detail);
   return { backend, type: 'failing', what, since: failed.at, event: failed, isSlow };
 }

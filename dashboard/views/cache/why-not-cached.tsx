@@ -33,6 +33,12 @@ export function NotCachedUrls() {
           <li key={`${route} ${url}`}>
             <h3>
               <UrlLink url={url} origin={origin} />
+              {route && urls.some((other) => other.url === url && other.route !== route) && (
+                <>
+                  {' '}
+                  on route <RouteName route={route} />
+                </>
+              )}
             </h3>
             <NotCachedReasons reasons={reasons} />
           </li>

@@ -16,7 +16,10 @@ export const routeSummaries = (routes: readonly Route[]) =>
 function matchText({ match = {} }: Route): string {
   const { methods = [], schemes = [], hosts = [], paths = [], clients, headers, cookies, query } = match;
   const conditions = Object.entries({ header: headers, cookie: cookies, parameter: query }).flatMap(
-    ([kind, byName]) => Object.keys(byName ?? {}).map((name) => `by ${kind} ${plain(name)}`),
+    ([kind, byName]) =>
+      Object.entries(byName ?? {}).map(
+        ([name, value]) => `${value === null ? 'without' : 'by'} ${kind} ${plain(name)}`,
+      ),
   );
   const parts = [
     ...[methods, schemes, hosts, paths].map((list) => listed(list, 3)),

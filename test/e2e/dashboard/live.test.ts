@@ -232,6 +232,11 @@ describe('the dashboard of a site with visitors', needs('chromium'), () => {
     await versions.locator('a[href="#configuration/2"]').click();
     await button('Roll back to version 2').waitFor();
     await expect.poll(isInView('Rollback to version 2'), POLL).toBe(true);
+    await page.setViewportSize({ width: 1_280, height: 900 });
+    const overflow = await button('Roll back to version 2').evaluate(
+      (one) => one.scrollWidth - one.clientWidth,
+    );
+    expect(overflow).toBeLessThanOrEqual(0);
     await button('Roll back to version 2').click();
     await button('Roll back now').click();
     await versions.getByText('rollback to version 2').waitFor();
@@ -307,6 +312,25 @@ describe('the dashboard of a site with visitors', needs('chromium'), () => {
     await old.waitFor();
     await refreshes();
     expect(await old.isVisible()).toBe(true);
+  });
+
+  it('keeps an event whose details are open while newer ones arrive', async () => {
+    await product.admin('/v1/pools/spare', { method: 'PATCH', json: { timeouts: { idleMs: 77_000 } } });
+    await product.admin('/v1/pools/spare', { method: 'PATCH', json: { timeouts: { idleMs: 78_000 } } });
+    await page.reload();
+    const event = page.locator('.events > li', {
+      hasText: `Configuration ${(await version()) - 1} is active`,
+    });
+    await event.getByRole('button', { name: 'Details' }).click();
+    const events = Array.from({ length: 12 }, (_, i) => ({
+      at: Date.now(),
+      type: 'clock-set-back',
+      subject: `server-${i}`,
+      detail: { backMs: (i + 1) * 1_000 },
+    }));
+    await product.admin('/v1/events', { method: 'POST', json: { events } });
+    await see('set back by 12 s');
+    expect(await event.innerText()).toContain('idleMs');
   });
 
   it('words a refused purge and a refused token for their forms, and clears the title at sign-out', async () => {

@@ -12,6 +12,7 @@ import {
   type Schema,
   withField,
 } from '../../../dashboard/views/configuration/possible-fields.ts';
+import { routeSummaries } from '../../../dashboard/views/configuration/route-summaries.ts';
 import { jsonText } from '../../../dashboard/words/json-text.ts';
 import { NARROW_SPACE } from '../../../dashboard/words/numbers.ts';
 
@@ -115,4 +116,10 @@ it('moved keys are listed by pool, most first', () => {
     'Keys that move to another backend: 50.0 % of b, 10.0 % of a.',
   );
   expect(movedKeys({ preview: { pools: {} } })).toBe('No keys move to another backend.');
+});
+
+it('tells a condition on a value from one that requires an absence, and shows no value', () => {
+  const match = { headers: { 'X-Key': ['secret'] }, query: { preview: null } };
+  const [summary] = routeSummaries([{ id: 'a', match }]);
+  expect(summary?.matches).toBe('by header X-Key · without parameter preview');
 });

@@ -31,3 +31,9 @@ it('gives one list of the cookies to ignore, from all routes', () => {
     /\["a", "b", "c"\].*cache\.shareWithCookies/,
   );
 });
+
+it('tells apart the rows of a URL that two routes have served', () => {
+  const urls = ['a', 'b'].map((route) => ({ route, url: '/page', reasons: [count('vary', 1)] }));
+  const routes = urls.map(({ route, reasons }) => ({ route, reasons }));
+  expect(notCachedParts({ since: 0, routes, urls }, 0)[1]).toMatch(/\/page \(a\).*\n.*\/page \(b\)/);
+});

@@ -446,6 +446,19 @@ it.each([
   expect(callsIn(todo)).toEqual(calls);
 });
 
+it('reports a failed request only if the backend has not become healthy since', () => {
+  const problemsAfter = (failedAt: number) =>
+    status({
+      pools: poolsOf(
+        document,
+        Object.fromEntries(backends.map(({ id }) => [id, { ...healthy, since: NOW - 10_000 }])),
+      ),
+      events: known([event(6, 'origin-unreachable', 'web/b', { detail: 'connection refused' }, failedAt)]),
+    }).problems;
+  expect(problemsAfter(NOW - 9_000)).toMatchObject([{ subject: 'web/b', event: 6 }]);
+  expect(problemsAfter(NOW - 11_000)).toEqual([]);
+});
+
 describe('without a health check', () => {
   const unprobed = poolsOf(
     { ...document, pools: { web: { backends } } },
