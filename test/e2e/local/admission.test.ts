@@ -68,9 +68,13 @@ async function fill(service: Service) {
     const connection = await openConnection(service.port, HELD);
     await waitUntil(() => service.held.length > opened.length || !isOpen(connection));
     if (isOpen(connection)) opened.push(connection);
-    return !isOpen(connection) && opened.length >= HELD_COUNT - REOPENING_ROOM;
+    return opened.length >= (isOpen(connection) ? HELD_COUNT : HELD_COUNT - REOPENING_ROOM);
   });
-  await waitUntil(async () => (await service.events('connections-refused')).length > 0);
+  await waitUntil(async () => {
+    await service.call('/version');
+    return (await service.events('connections-refused')).length > 0;
+  });
+  await untilStatus(service, 503);
   return opened;
 }
 
