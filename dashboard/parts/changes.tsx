@@ -36,13 +36,13 @@ export function Changes({ changes }: { readonly changes: ConfigDiff }) {
   );
 }
 
-/** What a version has changed, as sentences until the user asks for the details. */
 interface VersionChangesProps {
   readonly version: number;
   readonly max: number;
   readonly onOpen?: () => void;
 }
 
+/** What a version has changed, as sentences until the user asks for the details. */
 export function VersionChanges({ version, max, onOpen }: VersionChangesProps) {
   const changes = useConfigChanges(version);
   const [detailed, setDetailed] = useState<number | null>(null);
