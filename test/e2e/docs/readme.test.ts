@@ -12,7 +12,7 @@ import { Reader } from '../../tutorial/reader.ts';
 import { commitWorkingTree } from '../../tutorial/sources.ts';
 import { stepsOf } from '../../tutorial/steps.ts';
 
-const [usage = ''] = readFileSync(join(repository, 'README.md'), 'utf8').split('\n## Limits\n');
+const [usage = ''] = readFileSync(join(repository, 'README.md'), 'utf8').split('\n## Guarantees\n');
 const COMMANDS = [...usage.matchAll(/^```sh\n([^`]+)\n```|\| `([^`]+)` \|/gm)].flatMap(([, block, cell]) =>
   (block ?? cell ?? '').split('\n'),
 );
@@ -46,11 +46,15 @@ async function startAndStop(reader: Reader, command: string): Promise<void> {
   await typed.interrupt();
 }
 
+// A test of its own, because only the release gate runs the next one.
+it('finds the commands, and nothing else', () => {
+  expect(COMMANDS.join('\n')).toMatch(/^npm start.* init .*npm install.*npm start --.*bench choose$/s);
+});
+
 it('leads to a project that works on another computer', {
   tags: 'registry',
   timeout: 3_600_000,
 }, async () => {
-  expect(COMMANDS.join('\n')).toMatch(/^npm start.* init .*npm install.*npm start --.*bench choose$/s);
   const source = mkdtempSync(join(tmpdir(), 'roundel-readme-'));
   onTestFinished(() => rmSync(source, { recursive: true }));
   commitWorkingTree(source);
