@@ -12,7 +12,13 @@ import { checkLinearizable } from '../checks/linearizable.ts';
 import { checkLocks, checkShardReset, type Fences } from '../checks/locks.ts';
 import type { Model } from '../checks/model.ts';
 import { checkCeded, checkPurges } from '../checks/purges.ts';
-import { checkBounds, checkJoins, checkPromises, checkSessions } from '../checks/read-guarantees.ts';
+import {
+  checkBounds,
+  checkJoins,
+  checkPromises,
+  checkSessions,
+  checkWriteLimits,
+} from '../checks/read-guarantees.ts';
 import { checkReplay } from '../checks/replay.ts';
 import { RevalidatedCopies } from '../checks/revalidated-copies.ts';
 import { checkSpan } from '../checks/walks.ts';
@@ -243,6 +249,7 @@ function run(seed: number, options: RunOptions, clusters: Cluster[], groupId = '
     lasting.check();
     checkSessions(seen);
     checkBounds(seen, checker.committed, workload.limits.boundMs);
+    checkWriteLimits(seen);
   }
   if (profile === 'invalidation') {
     checkPromises(history, origin);

@@ -92,6 +92,25 @@ export function checkBounds(
   }
 }
 
+/**
+ * I9: the limit in the reply to a write outlasts the copies of earlier replies, also after the bound was lowered. A read
+ * of such a copy just after a strict purge is too rare for `checkPromises` to meet.
+ */
+export function checkWriteLimits({ reads, writes }: ObservedHistory): void {
+  // Other replies may be old on arrival, which shortens the life of their copies.
+  const current = reads.filter(({ level }) => level === 'linearizable');
+  for (const { reqId, bookmark, limitEndsMs } of writes) {
+    if (bookmark === null || limitEndsMs === undefined) continue;
+    for (const { key, bookmark: readAt, invokedMs, boundMs } of current) {
+      must(
+        boundMs === null || readAt.op >= bookmark.op || invokedMs + boundMs <= limitEndsMs,
+        'I9',
+        () => `a copy of ${key} from op ${readAt.op} outlasts the limit in the reply to ${reqId}`,
+      );
+    }
+  }
+}
+
 /** How old the result may truly be. */
 export function staleForMsOf(limitMs: number): number {
   return limitMs * CLOCK_RATE_MARGIN + TRAVEL_MS;

@@ -21,6 +21,8 @@ export interface ObservedWrite {
   /** The purge has changed nothing, so it need not be in the log. */
   isRepeatedPurge?: boolean;
   use?: UrlUse | undefined;
+  /** The true time at which the reply's limit has passed, epoch ms. A strict purge waits until then. */
+  limitEndsMs?: number;
 }
 
 export interface ObservedRead {

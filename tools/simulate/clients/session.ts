@@ -294,6 +294,7 @@ export class Session {
             bookmark,
             isRepeatedPurge,
             use,
+            limitEndsMs: edge.world.scheduler.now + reply.limitMs,
           });
           this.trace(
             () => `gets the reply to ${observed.reqId}: ${compactJson(result)} at op ${bookmark.op}`,
