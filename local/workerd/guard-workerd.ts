@@ -23,8 +23,8 @@ process.stdin.setEncoding('utf8').on('data', (data: string) => {
 process.stdin.on('close', () => {
   for (const pid of guarded) {
     try {
-      // The PID may have been reused by now.
-      if (commandOf(pid)?.includes('workerd')) process.kill(pid, 'SIGKILL');
+      // The PID may have been reused by now. A shell that is just becoming workerd has no command for a moment.
+      if (commandOf(pid)?.includes('workerd') ?? true) process.kill(pid, 'SIGKILL');
     } catch {
       // It has just exited, and the others must still be killed.
     }

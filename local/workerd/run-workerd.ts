@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { Readable } from 'node:stream';
+import type { Duplex, Readable } from 'node:stream';
 import { isCorruptionLine } from '../../core/events/corruption-line.ts';
 import { isAccessLine } from '../../core/monitoring/access-line.ts';
 import { exitReason } from './exit-reason.ts';
@@ -57,15 +57,17 @@ export interface RunOptions {
 export const { default: workerdPath } = createRequire(import.meta.url)('workerd') as { default: string };
 const ownWorkerd = keptProgram(workerdPath);
 
+const CONTROL_FD = 3;
+
 /**
  * Signals to the process group are meant for the starter, and these would kill workerd. Node cannot start a child that
- * ignores signals; a shell can.
+ * ignores signals; a shell can. The shell also waits for a line that says that the guard knows its PID. Otherwise a
+ * starter that died just then would leave a workerd that nobody ends.
  */
-const IGNORING_SIGNALS = existsSync('/bin/sh')
-  ? ['/bin/sh', '-c', 'trap "" INT HUP USR2; exec "$@"', 'sh']
+const SHELL = existsSync('/bin/sh')
+  ? ['/bin/sh', '-c', `trap "" INT HUP USR2; read -r _ <&${CONTROL_FD} && exec "$@"`, 'sh']
   : [];
 
-const CONTROL_FD = 3;
 /** Each workerd holds the stderr of its supervisor, whose end thus shows that all have exited (first-process.ts). */
 const STDERR_FD = 2;
 const STOP_TIMEOUT_MS = 1_000;
@@ -89,12 +91,15 @@ export async function runWorkerd({
   const sockets = handed.map(([name], i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
   const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
   if (isCompiled) args.push('--binary');
-  const [program = path, ...rest] = [...IGNORING_SIGNALS, path, ...args];
+  const [program = path, ...rest] = [...SHELL, path, ...args];
   const child = spawn(program, rest, {
     stdio: [stdin, 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore', STDERR_FD],
     env: { ...process.env, ...environment, ...STACK_PADDING },
   });
   guardWorkerd(child);
+  // A failure to start and an early exit are reported below.
+  if (SHELL.length > 0 && child.pid !== undefined)
+    (child.stdio[CONTROL_FD] as Duplex).on('error', () => {}).write('\n');
   const closeSockets = () => {
     for (const [, socket] of handed) void socket.close();
   };

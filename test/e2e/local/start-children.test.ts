@@ -14,12 +14,6 @@ import { endAllStarts, runStart, type StartCommand } from '../../support/local/s
 import { onlyIf } from '../../support/runner/only-if.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const START = [
-  process.execPath,
-  '--import',
-  join(repository, 'test/support/local/log-spawns.ts'),
-  join(repository, 'local/start.ts'),
-];
 const WORKERD = 'workerd serve';
 const GUARD = 'guard-workerd';
 const WITH_PROCESSES = onlyIf(await canSharePorts(), 'this system cannot share a port between processes');
@@ -35,10 +29,12 @@ afterEach(async () => {
 
 const site = (body: string) => ({ routes: [{ id: 'all', respond: { body } }] });
 
-function start(config: object, args = ['--processes', '1']): StartCommand {
+function start(config: object, args = ['--processes', '1'], preloaded = 'log-spawns.ts'): StartCommand {
   writeFileSync(join(folder, 'config.json'), JSON.stringify(config));
   const own = ['--port', '0', '--no-mocks', '--state', 'state', '--config', 'config.json'];
-  return runStart({ folder, command: START, args: [...own, ...args] });
+  const preload = `--import=${join(repository, 'test/support/local', preloaded)}`;
+  const command = [process.execPath, preload, join(repository, 'local/start.ts')];
+  return runStart({ folder, command, args: [...own, ...args] });
 }
 
 /** The PIDs of all that it has started with `word` in their command, oldest first. */
@@ -120,3 +116,10 @@ it.for(['the first guard', 'its replacement'])(
     await waitUntil(() => workerds().length === 0 && !spawned(command, GUARD).some(isRunning));
   },
 );
+
+it('leaves no workerd behind if the starter dies before it has told the guard', async () => {
+  const command = start(site('one'), undefined, 'die-after-spawn.ts');
+  await waitUntil(() => spawned(command, WORKERD).length === 1);
+  await waitUntil(() => !spawned(command, WORKERD).some(isRunning));
+  expect(await command.ended).toBe('SIGKILL');
+});

@@ -41,7 +41,7 @@ export async function runHandovers({ seed, progress }: LabOptions, kills: number
       await until(() => successors().length <= 1, 'the old supervisor to exit', TIMEOUT_MS);
       const [old = edge.pid] = successors();
       let isDone = false;
-      const restarted = edge
+      void edge
         .restart()
         .catch(() => {})
         .finally(() => {
@@ -55,7 +55,7 @@ export async function runHandovers({ seed, progress }: LabOptions, kills: number
       await pause(1_500 * random.next() ** 2);
       const victim = n % 2 === 0 ? findNext() : old;
       if (victim !== undefined && isRunning(victim)) process.kill(victim, 'SIGKILL');
-      await restarted;
+      await until(() => isDone, 'the end of the restart', TIMEOUT_MS);
       const before = acknowledged.size;
       // Writes that were under way may still be acknowledged.
       const goesOn = () => acknowledged.size > before + 10;
