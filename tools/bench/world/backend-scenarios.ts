@@ -14,14 +14,21 @@ const WEIGHTS = { a: 2, b: 1, c: 3 };
 const HEALTHY_SECONDS = 60;
 
 /** Nothing is cached, so each request needs a backend. */
-export function threeBackends(type: StrategyType, hasProbes: boolean): ConfigDocument {
+export function threeBackends(type: StrategyType, hasProbes: boolean, attemptMs?: number): ConfigDocument {
   const backends = Object.entries(WEIGHTS).map(([id, weight]) => ({
     id,
     url: `http://${id}.origin.test`,
     ...(type.startsWith('weighted') && { weight }),
   }));
   return {
-    pools: { web: { backends, strategy: { type }, ...(hasProbes && { health: { path: '/health' } }) } },
+    pools: {
+      web: {
+        backends,
+        strategy: { type },
+        ...(hasProbes && { health: { path: '/health' } }),
+        ...(attemptMs && { timeouts: { attemptMs, totalMs: 2 * attemptMs } }),
+      },
+    },
     routes: [{ id: 'proxied', pool: 'web' }],
   };
 }
@@ -45,19 +52,30 @@ function forStrategies(
   fault: BackendFault['type'] | null,
   usual: readonly StrategyType[],
   rowsOf: (played: WorldRunResult, variant: string, strategy: StrategyType) => NumberRow[],
+  attemptMs?: number,
 ): Scenario['run'] {
   return async ({ quick, strategies = quick ? usual.slice(0, 1) : usual, isolateRequests, compare }) => {
     const variants = strategies.flatMap((strategy) =>
       [true, false].map((hasProbes) => ({
-        variant: `${strategy}, ${hasProbes ? 'probes' : 'no probes'}`,
+        variant: `${strategy}, ${hasProbes ? 'probes' : 'no probes'}${attemptMs ? `, attemptMs ${attemptMs}` : ''}`,
         site: siteWith(fault, isolateRequests),
-        config: threeBackends(strategy, hasProbes),
+        config: threeBackends(strategy, hasProbes, attemptMs),
         strategy,
       })),
     );
     return (await compare(variants)).flatMap((played) => rowsOf(played, played.variant, played.strategy));
   };
 }
+
+const hanging = (failedMax: number, attemptMs?: number) =>
+  forStrategies(
+    'hanging',
+    STRATEGY_TYPES,
+    ({ failed }, variant) => [
+      row(`a backend hangs, ${variant}: failed requests`, failed, 'count', '≤', failedMax),
+    ],
+    attemptMs,
+  );
 
 export const BACKEND_SCENARIOS: readonly Scenario[] = [
   {
@@ -81,9 +99,8 @@ export const BACKEND_SCENARIOS: readonly Scenario[] = [
     name: 'hanging',
     summary: 'as healthy, but the first backend responds only to probes',
     hasFaults: true,
-    run: forStrategies('hanging', STRATEGY_TYPES, ({ failed }, variant) => [
-      row(`a backend hangs, ${variant}: failed requests`, failed, 'count', '≤', 30),
-    ]),
+    // No failure shows before the first timeout. The default's further 30 s send the backend 10 more requests.
+    run: async (options) => [...(await hanging(30, 30_000)(options)), ...(await hanging(40)(options))],
   },
   {
     name: 'slow',
