@@ -1,5 +1,5 @@
 // Runs the workerd binary of the npm package with a configuration file, and reports when it listens and when it exits.
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Duplex, Readable } from 'node:stream';
@@ -13,7 +13,7 @@ import { watchDescriptors } from './process-table.ts';
 import { refuseConnections, untilRefused } from './refuse-connections.ts';
 import type { SharedSocket } from './shared-port.ts';
 import { STACK_PADDING } from './stack-padding.ts';
-import { CANARY_SOCKET, redisSocketName, socketName } from './workerd-config.ts';
+import { bindingVariable, CANARY_SOCKET, redisSocketName, socketName } from './workerd-config.ts';
 
 export interface RunningWorkerd {
   readonly pid: number;
@@ -92,14 +92,16 @@ export async function runWorkerd({
   const args = ['serve', '--experimental', `--control-fd=${CONTROL_FD}`, ...sockets, configFile];
   if (isCompiled) args.push('--binary');
   const [program = path, ...rest] = [...SHELL, path, ...args];
+  const bindings = Object.entries(environment).map(([name, value]) => [bindingVariable(name), value]);
   const child = spawn(program, rest, {
     stdio: [stdin, 'pipe', 'pipe', 'pipe', ...handed.map(([, { fd }]) => fd), lockFd ?? 'ignore', STDERR_FD],
-    env: { ...process.env, ...environment, ...STACK_PADDING },
+    // workerd itself reads some of the variables, such as SSL_CERT_FILE.
+    env: { ...process.env, ...environment, ...Object.fromEntries(bindings), ...STACK_PADDING },
   });
   guardWorkerd(child);
-  // A failure to start and an early exit are reported below.
-  if (SHELL.length > 0 && child.pid !== undefined)
-    (child.stdio[CONTROL_FD] as Duplex).on('error', () => {}).write('\n');
+  // Without descriptors left, a child has no streams. That and an early exit are reported below.
+  const control = (child.stdio?.[CONTROL_FD] ?? null) as Duplex | null;
+  if (SHELL.length > 0) control?.on('error', () => {}).write('\n');
   const closeSockets = () => {
     for (const [, socket] of handed) void socket.close();
   };
@@ -125,7 +127,7 @@ export async function runWorkerd({
 
   const names = Array.from({ length: edges }, (_, edge) => socketName(edge));
   const listening = await Promise.race([
-    portsOf(child, [...names, CANARY_SOCKET, ...(hasRedis ? [redisSocketName()] : [])]),
+    portsOf(control, [...names, CANARY_SOCKET, ...(hasRedis ? [redisSocketName()] : [])]),
     exited,
   ]);
   if (typeof listening === 'string') {
@@ -162,10 +164,10 @@ export async function runWorkerd({
   };
 }
 
-function portsOf(child: ChildProcess, sockets: readonly string[]): Promise<number[]> {
+function portsOf(control: Readable | null, sockets: readonly string[]): Promise<number[]> {
   const found = new Map<string, number>();
   return new Promise((resolve) => {
-    eachLine(child.stdio[CONTROL_FD] as Readable, (line) => {
+    eachLine(control, (line) => {
       const message = JSON.parse(line) as { event?: string; socket?: string; port?: number };
       if (message.event === 'listen' && message.socket && message.port)
         found.set(message.socket, message.port);

@@ -121,6 +121,9 @@ const sliceServices = ({ folder, ...keeper }: NonNullable<WorkerdConfigInput['sl
   keyedService('slice-keeper', keeper),
 ];
 
+/** The variable that holds a binding's value. The shell that starts workerd would overwrite a secret named `PWD`. */
+export const bindingVariable = (name: string): string => `ROUNDEL_BINDING_${name}`;
+
 /** Cap'n Proto text. The unique keys must never change: storage is found by them. */
 export function workerdConfig(input: WorkerdConfigInput): string {
   const {
@@ -159,7 +162,9 @@ export function workerdConfig(input: WorkerdConfigInput): string {
     ...wrangler.durableObjects.map((object) =>
       multiProcess ? sharedNamespace(object, edge, multiProcess) : namespace(object, edge === 0),
     ),
-    ...input.variables.map((name) => `(name = ${text(name)}, fromEnvironment = ${text(name)})`),
+    ...input.variables.map(
+      (name) => `(name = ${text(name)}, fromEnvironment = ${text(bindingVariable(name))})`,
+    ),
     ...(isPlain(edge)
       ? [
           '(name = "ROUNDEL_SOCKETS_TELL", text = "yes")',

@@ -295,6 +295,21 @@ describe('a project', () => {
     expect(edge.stdout()).toMatch(/admin token .*\n.*\.dev\.vars/);
   });
 
+  it('keeps the value of a secret whose name the shell also uses', async () => {
+    const names = ['ORDINARY', 'PWD', 'PPID', 'IFS', '_'];
+    const { url } = await origin((request, response) =>
+      response.end(names.map((_, i) => request.headers[`x-${i}`]).join(' ')),
+    );
+    const setHeaders = Object.fromEntries(names.map((secret, i) => [`x-${i}`, { secret }]));
+    write('roundel.json', {
+      pools: { web: { backends: [{ id: 'a', url }] } },
+      routes: [{ id: 'all', pool: 'web', request: { setHeaders } }],
+    });
+    write('.dev.vars', names.map((name, i) => `${name}=value-${i}\n`).join(''));
+    const edge = await start();
+    expect(await (await fetch(edge.url)).text()).toBe('value-0 value-1 value-2 value-3 value-4');
+  });
+
   it('has sticky sessions without a secret of its own, and they outlast a stop', async () => {
     const servers = await Promise.all(['a', 'b'].map((id) => origin((_, response) => response.end(id))));
     const backends = servers.map(({ url }, i) => ({ id: `${i}`, url }));

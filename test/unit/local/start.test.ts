@@ -272,7 +272,7 @@ describe('the configuration of workerd', () => {
 
   it('names secrets and never holds them', () => {
     expect(workerdConfig(input)).toContain(
-      '(name = "ROUNDEL_ADMIN_TOKEN", fromEnvironment = "ROUNDEL_ADMIN_TOKEN")',
+      '(name = "ROUNDEL_ADMIN_TOKEN", fromEnvironment = "ROUNDEL_BINDING_ROUNDEL_ADMIN_TOKEN")',
     );
   });
 });
