@@ -36,6 +36,8 @@ it.each<[section: string, before: object, after: object]>([
   ['caching', { cache: { enabled: true } }, { cache: { enabled: true, sessionCookies: [] } }],
   ['caching', { forwardAuth: AUTH }, { forwardAuth: AUTH, request: { removeCookies: ['session'] } }],
   ['a-local-tunnel', { allow: ['10.0.0.0/8'] }, { allow: ['10.0.0.0/8'], request: PROXY }],
+  ['caching', { forwardAuth: AUTH, request: PROXY }, {}],
+  ['a-local-tunnel', { allow: ['10.0.0.0/8'], request: { removeCookies: ['session'] } }, {}],
   ['a-local-tunnel', { deny: ['10.0.0.0/8'] }, {}],
   ['a-local-tunnel', { cache: { ...CACHE, purgeAllow: ['127.0.0.1'] } }, {}],
   [
@@ -50,15 +52,17 @@ it.each<[section: string, before: object, after: object]>([
 const STANDBY = { backends: [A, { ...B, priority: 1 }] };
 
 it.each<[section: string, before: object, after: object]>([
-  ['requests', { refusals: { statuses: [503] } }, {}],
+  ['requests', { refusals: { statuses: [503] } }, { refusals: {} }],
+  ['requests', { backends: [{ ...A, binding: 'VPC' }, B] }, {}],
   ['requests', { backends: [{ ...A, binding: 'VPC' }], passHost: true }, {}],
   ['requests', { passHost: true }, { passHost: true, backends: [{ id: 'a', url: 'http://10.0.0.1' }] }],
-  ['requests', { backends: [{ ...A, hostHeader: 'shop.example.com' }] }, {}],
+  ['requests', { backends: [{ ...A, hostHeader: 'shop.example.com' }, B] }, {}],
   ['ejection', STANDBY, { ...STANDBY, outlier: { deviation: 0 } }],
   ['ejection', { outlier: { failureRatio: 0.2 } }, { outlier: { failureRatio: 0.2, deviation: 0 } }],
   ['ejection', { outlier: { consecutiveGatewayErrors: 1 } }, { outlier: { consecutiveGatewayErrors: 0 } }],
   ['ejection', { outlier: { deviation: 3 } }, {}],
   ['timeouts-and-overload', { health: undefined }, { health: undefined, timeouts: { attemptMs: 30_000 } }],
+  ['timeouts-and-overload', { health: undefined }, { health: undefined, backends: [A] }],
 ])('lists %s for a pool with %j, until the step is taken', (section, before, after) => {
   expect([before, after].map((pool) => stepsOf({ pool }))).toEqual([[`${section}: pool web`], []]);
 });
