@@ -15,6 +15,7 @@ import {
   monitorVantagesOf,
 } from '../core/control-plane/discovery/discovered-backends.ts';
 import {
+  contactOf,
   type Found,
   LOOKUP_TIMEOUT_MS,
   type LookupStatus,
@@ -205,8 +206,8 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     );
   }
 
-  async reportUnreachable(backend: string): Promise<void> {
-    this.#finder.recordContact(backend, 'unreachable');
+  async reportUnreachable(backend: string, error = ''): Promise<void> {
+    this.#finder.recordContact(backend, contactOf({ status: null, error }));
     await this.#report();
     await this.#scheduleAlarm();
   }
@@ -387,8 +388,7 @@ export abstract class HealthMonitor extends ResumableObject<HealthMonitorEnv> im
     const probed = { id, url: backend.url, startedAt, suspicion, symptom };
     this.#state = applyProbeResult(before, probed, result, checkNow, Date.now(), this.#random);
     if (result.unknownBecause !== undefined) return result.unknownBecause;
-    const isUnreachable = !result.ok && result.status === null && !result.isTimeout;
-    this.#finder.recordContact(id, result.ok ? 'passed' : isUnreachable ? 'unreachable' : 'failed');
+    this.#finder.recordContact(id, contactOf(result));
     if (this.#state.epoch !== before.epoch || this.#finder.hasUnreported()) return 'changed';
     return result.ok ? 'passed' : 'unchanged';
   }

@@ -16,6 +16,8 @@ import {
   afterContact,
   afterFailure,
   afterSuccess,
+  type Contact,
+  contactOf,
   type Found,
   type LookupState,
   NO_LOOKUP_YET,
@@ -286,8 +288,8 @@ describe('a lookup', () => {
   };
   const shown = (state: LookupState) =>
     listOf(state).map(({ id, hold }) => (hold ? `${id[0]} ${hold.reason} ${hold.until}` : id[0]));
-  const fail = (state: LookupState, host: string, nowMs: number, isUnreachable = true) =>
-    afterContact(state, `${host}.test-80`, isUnreachable ? 'unreachable' : 'failed', nowMs);
+  const fail = (state: LookupState, host: string, nowMs: number, contact: Contact = 'vacated') =>
+    afterContact(state, `${host}.test-80`, contact, nowMs);
   const known = lookUp(NO_LOOKUP_YET, found('a', 'b'), 0);
 
   it('changes nothing by another order or by repeats', () => {
@@ -354,9 +356,9 @@ describe('a lookup', () => {
   });
 
   it.each([found('a'), 'SERVFAIL'])(
-    'holds a backend only until it fails, and until it is listed again',
+    'holds a backend only until its address is vacated, and until it is listed again',
     (result) => {
-      const left = fail(lookUp(known, result, 1_000), 'b', 2_000, false);
+      const left = fail(lookUp(known, result, 1_000), 'b', 2_000);
       for (const state of [left, lookUp(left, result, 3_000), lookUp(left, 'SERVFAIL', 40_000)])
         expect(listOf(state).map(({ id }) => id)).toEqual(['a.test-80']);
       const failures = (state: LookupState) => listOf(state).map(({ hasFailed }) => hasFailed);
@@ -368,7 +370,7 @@ describe('a lookup', () => {
   );
 
   it.each([found('a'), 'SERVFAIL'])(
-    'holds an unreachable backend only if it was listed or passed a probe since',
+    'holds a backend whose address was vacated only if it was listed or passed a probe since',
     (result) => {
       const isHeld = (state: LookupState) =>
         listOf(lookUp(lookUp(state, result, 4_000), result, 5_000)).some(({ id }) => id === 'b.test-80');
@@ -381,10 +383,72 @@ describe('a lookup', () => {
     },
   );
 
+  it.each(['failed', 'unreachable'] as const)(
+    'that fails holds a backend for the whole hour despite the contact "%s", before or during the hold',
+    (contact) => {
+      const partly = { ...found('a'), unresolved: ['b.test-80'] };
+      for (const result of ['SERVFAIL', partly]) {
+        const before = lookUp(fail(known, 'b', 500, contact), result, 1_000);
+        const during = fail(before, 'b', 2_000, contact);
+        expect(during).toBe(before);
+        expect(shown(lookUp(during, result, HOUR_MS)).at(-1)).toBe(`b lookup-failed ${HOUR_MS + 1_000}`);
+        expect(shown(lookUp(during, result, HOUR_MS + 1_000))).toEqual(result === partly ? ['a'] : []);
+      }
+    },
+  );
+
+  it.each(['failed', 'unreachable'] as const)(
+    'that succeeds without a backend holds it only until the contact "%s"',
+    (contact) => {
+      const holds = [lookUp(known, found('a'), 1_000), lookUp(known, found('a'), 60_000, 'kv')];
+      expect(holds.map(shown)).toEqual([
+        ['a', 'b omitted 31000'],
+        ['a', 'b renewing 90000'],
+      ]);
+      for (const state of holds) expect(shown(fail(state, 'b', 60_001, contact))).toEqual(['a']);
+    },
+  );
+
+  it('that omits an unreachable backend does not hold it', () => {
+    expect(shown(lookUp(fail(known, 'b', 500, 'unreachable'), found('a'), 1_000))).toEqual(['a']);
+  });
+
+  it('that fails holds no backend whose address was vacated, whatever failed next', () => {
+    const state = fail(fail(fail(known, 'b', 100), 'a', 200, 'unreachable'), 'b', 300, 'unreachable');
+    expect(shown(lookUp(state, 'SERVFAIL', 1_000))).toEqual([`a lookup-failed ${HOUR_MS + 1_000}`]);
+    const passed = afterContact(state, 'a.test-80', 'passed', 400);
+    expect(shown(lookUp(passed, 'SERVFAIL', 1_000))).toEqual([`a lookup-failed ${HOUR_MS + 1_000}`]);
+  });
+
+  it.each<[Contact, number | null, string | null]>([
+    ['passed', 404, null],
+    ['vacated', null, 'connection refused'],
+    ['vacated', null, 'monitor 1 (/db): connection refused'],
+    ['vacated', null, "connection refused (Cloudflare's status 521)"],
+    ['vacated', 400, 'status 400'],
+    ['vacated', 404, 'status 404'],
+    ['unreachable', null, 'connection closed before a valid HTTP response'],
+    ['unreachable', null, 'connection timed out'],
+    ['unreachable', null, 'host unreachable'],
+    ['unreachable', null, 'DNS lookup failed'],
+    ['unreachable', null, ''],
+    ['failed', 200, 'the body does not match'],
+    ['failed', 302, 'status 302'],
+    ['failed', 408, 'status 408'],
+    ['failed', 429, 'status 429'],
+    ['failed', 500, 'status 500'],
+  ])('sees the contact "%s" in the status %s with the error "%s"', (contact, status, error) => {
+    expect(contactOf({ status, error })).toBe(contact);
+  });
+
+  it("sees a mere failure in a probe's timeout", () => {
+    expect(contactOf({ status: null, error: 'no response in time', isTimeout: true })).toBe('failed');
+  });
+
   it('is triggered by an unreachable backend, and every second while all have failed', () => {
-    for (const state of [fail(known, 'b', 100, false), fail(known, 'unknown', 100)])
+    for (const state of [fail(known, 'b', 100, 'failed'), fail(known, 'unknown', 100)])
       expect(state).toBe(known);
-    const first = fail(known, 'b', 100);
+    const first = fail(known, 'b', 100, 'unreachable');
     expect(first.nextAt).toBe(1_000);
     const listed = lookUp(first, found('a', 'b'), 1_000);
     const again = fail(listed, 'b', 1_100);

@@ -1,5 +1,6 @@
 // What a health monitor remembers about its pool's service discovery, and how lookups and failing backends change it.
-// A backend that the last lookup did not confirm is held: it stays for a limited time, and only while it works.
+// A backend that the last lookup did not confirm is held: it stays for a limited time.
+import { REFUSED } from '../../http/origins/failure-cause.ts';
 import { areSameBackends, type DiscoveredBackend, type Hold } from './discovered-backends.ts';
 
 export const DISCOVERED_MAX = 1_000;
@@ -48,6 +49,8 @@ export interface LookupState {
   readonly emptySince: number | null;
   /** When each backend last failed, by id. A failure counts for `HOLD_MS`. */
   readonly failedAt?: Readonly<Record<string, number>>;
+  /** The same for the contact `vacated` alone. */
+  readonly vacatedAt?: Readonly<Record<string, number>> | undefined;
 }
 
 /** What the operator is shown. */
@@ -112,25 +115,44 @@ export function afterSuccess(
   return withFindings({ ...state, lastSuccessAt: nowMs, emptySince }, findings, nowMs);
 }
 
-/** The result of a probe, or of an edge's connection. */
-export type Contact = 'passed' | 'failed' | 'unreachable';
+/** The result of a probe, or of an edge's connection. `vacated`: the address may have changed hands. */
+export type Contact = 'passed' | 'failed' | 'unreachable' | 'vacated';
+
+/** A 4xx comes from a service that does not know the health check, unless it only says that the service is busy. */
+export function contactOf(result: {
+  status: number | null;
+  error: string | null;
+  isTimeout?: true;
+}): Contact {
+  const { status, error, isTimeout } = result;
+  if (error === null) return 'passed';
+  if (status === null) return error.includes(REFUSED) ? 'vacated' : isTimeout ? 'failed' : 'unreachable';
+  return status >= 400 && status < 500 && status !== 408 && status !== 429 ? 'vacated' : 'failed';
+}
 
 /**
- * A held backend leaves at any failure. A listed one that is unreachable may have been replaced, so it triggers a
- * lookup, and is not held unless that lists it or a probe passes.
+ * A held backend leaves at any failure. While lookups fail, nothing could bring it back, so it leaves only if `vacated`.
+ * A listed one that is unreachable may have been replaced: it triggers a lookup, and `held` applies the same rule.
  */
 export function afterContact(state: LookupState, id: string, contact: Contact, nowMs: number): LookupState {
-  const { findings, failedAt } = state;
+  const { findings, failedAt, vacatedAt } = state;
   if (contact === 'passed') {
     const { [id]: _, ...others } = failedAt ?? {};
-    return { ...state, failedAt: others };
+    const { [id]: __, ...stillVacated } = vacatedAt ?? {};
+    return { ...state, failedAt: others, vacatedAt: stillVacated };
   }
   const backend = findings?.members?.find((known) => known.id === id);
-  if (!findings?.members || !backend || !(backend.hold || contact === 'unreachable')) return state;
-  const members = backend.hold ? findings.members.filter((other) => other !== backend) : findings.members;
-  const nextAt = backend.hold ? state.nextAt : soonestAt(state);
+  if (!findings?.members || !backend) return state;
+  const { hold } = backend;
+  if (hold ? hold.reason === 'lookup-failed' && contact !== 'vacated' : contact === 'failed') return state;
+  const members = hold ? findings.members.filter((other) => other !== backend) : findings.members;
   return withFindings(
-    { ...state, nextAt, failedAt: { ...failedAt, [id]: nowMs } },
+    {
+      ...state,
+      nextAt: hold ? state.nextAt : soonestAt(state),
+      failedAt: { ...failedAt, [id]: nowMs },
+      vacatedAt: contact === 'vacated' ? { ...vacatedAt, [id]: nowMs } : vacatedAt,
+    },
     { ...findings, members },
     nowMs,
   );
@@ -152,7 +174,8 @@ function held(
   const hold = goesOn
     ? before
     : { reason, until: nowMs + (reason === 'lookup-failed' ? FAILED_LOOKUP_HOLD_MS : HOLD_MS) };
-  const hasFailedSinceListed = (state.failedAt?.[backend.id] ?? 0) > (state.lastSuccessAt ?? 0);
+  const failedAt = hold.reason === 'lookup-failed' ? state.vacatedAt : state.failedAt;
+  const hasFailedSinceListed = (failedAt?.[backend.id] ?? 0) > (state.lastSuccessAt ?? 0);
   return hold.until <= nowMs || hasFailedSinceListed ? [] : [{ ...backend, hold }];
 }
 
@@ -165,7 +188,8 @@ const soonestAt = ({ nextAt, startedAt = 0 }: LookupState): number =>
 /** Also brings the next lookup forward: to the end of a hold, or at once if all backends have failed. */
 function withFindings(state: LookupState, findings: Findings, nowMs: number): LookupState {
   const members = findings.members ?? [];
-  const failures = Object.entries(state.failedAt ?? {}).filter(([id]) => hasFailedLately(state, id, nowMs));
+  const recent = (times = {}) => Object.entries<number>(times).filter(([, at]) => nowMs - at < HOLD_MS);
+  const failures = recent(state.failedAt);
   const isDown = failures.length > 0 && members.every(({ id }) => hasFailedLately(state, id, nowMs));
   const holdEnds = members.flatMap(({ hold }) => hold?.until ?? []);
   return {
@@ -173,6 +197,7 @@ function withFindings(state: LookupState, findings: Findings, nowMs: number): Lo
     findings: keptIfSame(state.findings, findings),
     nextAt: Math.min(isDown ? soonestAt(state) : state.nextAt, ...holdEnds),
     failedAt: Object.fromEntries(failures),
+    vacatedAt: Object.fromEntries(recent(state.vacatedAt)),
   };
 }
 

@@ -100,7 +100,8 @@ async function register(key: string, url: string, ttl = 600): Promise<void> {
 async function startBackend(host = '127.0.0.1', wantedPort?: number) {
   const server = createServer((request, response) => {
     if (request.url !== '/up') backend.requests++;
-    response.writeHead(backend.status).end(backend.url);
+    if (backend.fault === 'reset') request.socket.resetAndDestroy();
+    else if (backend.fault !== 'silence') response.writeHead(backend.status).end(backend.url);
   });
   await once(server.listen(wantedPort ?? (await reservePort()), host), 'listening');
   const { port } = server.address() as AddressInfo;
@@ -110,6 +111,7 @@ async function startBackend(host = '127.0.0.1', wantedPort?: number) {
     id: `${host}-${port}`,
     port,
     status: 200,
+    fault: '',
     requests: 0,
     stop,
   };
@@ -349,6 +351,7 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
     ['connection', 'fails'],
     ['probe', 'omits it'],
     ['probe', 'fails'],
+    ["probe's connection", 'fails'],
   ])(
     'drops a held backend at a failed %s while the lookup %s, until it is listed again',
     async (failure, lookup) => {
@@ -356,7 +359,7 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
       const dns = await startDnsmasq(...srvRecords(a));
       const pool = await configure(() => ({
         discovery: srv([dns.address]),
-        ...(failure === 'probe' && { health: { path: '/up', intervalMs, fall: 100 } }),
+        ...(failure !== 'connection' && { health: { path: '/up', intervalMs, fall: 100 } }),
       }));
       await untilServedBy(a);
       await (lookup === 'fails' ? dns.stop() : dns.serve());
@@ -365,11 +368,9 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
       );
       expect(await shares()).toEqual({ [a.url]: 12 });
       const heldUntil = (await pool.health())?.backends[a.id]?.hold?.until;
-      if (failure === 'probe') a.status = 500;
-      else {
-        a.stop();
-        expect(await shares(1)).toEqual({ 502: 1 });
-      }
+      if (failure === 'probe') a.status = lookup === 'fails' ? 404 : 500;
+      else a.stop();
+      if (failure === 'connection') expect(await shares(1)).toEqual({ 502: 1 });
       await waitUntil(async () => (await explain()).candidates.length === 0);
       expect(Date.now()).toBeLessThan(heldUntil ?? 0);
 
@@ -380,6 +381,41 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
       await untilServedBy(stranger);
     },
   );
+
+  it.each(['silence', 'reset', '500'])(
+    'lets the health check judge a %s while the lookup fails, so that the backend returns',
+    async (fault) => {
+      const a = await startBackend();
+      const dns = await startDnsmasq(...srvRecords(a));
+      const pool = await configure(() => ({
+        discovery: srv([dns.address]),
+        health: { path: '/up', intervalMs, timeoutMs: 1_000 },
+      }));
+      await untilServedBy(a);
+      await dns.stop();
+      await waitUntil(async () => (await pool.holds())[a.id] === 'lookup-failed');
+      Object.assign(a, { fault, status: 500 });
+      await waitUntil(async () =>
+        Object.values((await pool.health())?.backends ?? {}).every(({ state }) => state === 'unhealthy'),
+      );
+      expect(await pool.holds()).toEqual({ [a.id]: 'lookup-failed' });
+      Object.assign(a, { fault: '', status: 200 });
+      await untilServedBy(a);
+    },
+  );
+
+  it('keeps a backend without a health check that resets requests while the lookup fails', async () => {
+    const a = await startBackend();
+    const dns = await startDnsmasq(...srvRecords(a));
+    const pool = await configure(() => ({ discovery: srv([dns.address]) }));
+    await untilServedBy(a);
+    await dns.stop();
+    await waitUntil(async () => (await pool.holds())[a.id] === 'lookup-failed');
+    a.fault = 'reset';
+    expect(await shares()).toHaveProperty('502');
+    a.fault = '';
+    await untilServedBy(a);
+  });
 
   it('finds the replacement of an unreachable backend before the next interval', async () => {
     const [a, b] = [await startBackend(), await startBackend()];

@@ -20,17 +20,25 @@ export async function explainFailure(
   failure: AttemptFailure,
   limitMs: number,
 ): Promise<AttemptFailure> {
+  if (isSilentByLag(failure.probe, ctx.edge.now())) return failure;
+  const explained = await diagnose(ctx, pool, backend, failure, limitMs);
+  if (explained.reach !== undefined) reportUnreachable(ctx, pool, backend, explained.detail);
+  return explained;
+}
+
+async function diagnose(
+  ctx: RequestContext,
+  pool: RuntimePool,
+  backend: RuntimeBackend,
+  failure: AttemptFailure,
+  limitMs: number,
+): Promise<AttemptFailure> {
   const { code, detail, status, reach } = failure;
   const { request } = ctx;
   const failedAt = ctx.edge.now();
-  if (isSilentByLag(failure.probe, failedAt)) return failure;
-  const recordDown = (isRefused: boolean): void => {
-    recordConnectFailure(ctx, pool, backend, isRefused, failedAt);
-    reportUnreachable(ctx, pool, backend);
-  };
+  const recordDown = (isRefused: boolean) => recordConnectFailure(ctx, pool, backend, isRefused, failedAt);
   if (reach !== undefined) recordDown(failure.probe === undefined);
-  else if (status !== undefined && !hadConnection(status))
-    recordConnectFailure(ctx, pool, backend, false, failedAt);
+  else if (status !== undefined && !hadConnection(status)) recordDown(false);
   if (code !== 'origin-unreachable' || status !== undefined) return failure;
   if (request.signal.aborted || isOnCloudflare(request) || backend.binding !== null) return failure;
   if (failure.probe !== undefined) {

@@ -73,11 +73,12 @@ export function reportUnreachable(
   { edge, executionCtx }: RequestContext,
   { name, config }: RuntimePool,
   { id, config: backend, state }: RuntimeBackend,
+  cause: string,
 ): void {
   if (!isDiscovered(backend) || state.events.recordOccurrence('discovery', edge.now()) === 0) return;
   const [vantage = ''] = monitorVantagesOf(config);
   const report = async (): Promise<void> => {
-    await within(edge.healthMonitor(name, vantage).reportUnreachable(id), REPLY_TIMEOUT_MS);
+    await within(edge.healthMonitor(name, vantage).reportUnreachable(id, cause), REPLY_TIMEOUT_MS);
     edge.snapshots.refresh(executionCtx);
   };
   executionCtx.waitUntil(
