@@ -32,13 +32,13 @@ export async function successorStart(
   const generation = { number: succession.generation, socketFolder: succession.socketFolder };
   const old = await readDescription(generation.socketFolder);
   // The two releases run side by side during the handover. Release 0.4.0 does not describe itself.
-  if (old === null || /^0\.[0-7]\./.test(old.release.version)) {
+  if (old === null || /^0\.[0-8]\./.test(old.release.version)) {
     const running =
       old === null
         ? 'the server does not name its release'
         : `the server runs release ${old.release.version}`;
     throw new StartError(
-      `${running}, and only 0.8.0 and later can hand over to this one. Stop the server and start it again, which keeps its data`,
+      `${running}, and only 0.9.0 and later can hand over to this one. Stop the server and start it again, which keeps its data`,
     );
   }
   if (old.disk) await askForRoom(old.disk);

@@ -1,4 +1,4 @@
-// A Worker that uses `createEdge` and `createKeyValue` as the manual of 0.8.0 shows them.
+// A Worker that uses `createEdge` and `createKeyValue` as the manual of 0.9.0 shows them.
 import {
   createEdge,
   createKeyValue,

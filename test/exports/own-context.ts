@@ -1,4 +1,4 @@
-// A Worker that passes a context with only `waitUntil`, and a copy of `env` for each request, as the manual of 0.8.0 allows.
+// A Worker that passes a context with only `waitUntil`, and a copy of `env` for each request, as the manual of 0.9.0 allows.
 import { createRoundel, type Edge, type Env } from 'roundel';
 
 export { Directory, HealthMonitor, PurgeCoordinator, ShardReplica, Telemetry } from 'roundel';

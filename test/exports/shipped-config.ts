@@ -1,4 +1,4 @@
-// A Worker that uses `createRoundel`, locks, reducers, the KV entrypoint and `roundel/testing` as the manual of 0.8.0
+// A Worker that uses `createRoundel`, locks, reducers, the KV entrypoint and `roundel/testing` as the manual of 0.9.0
 // shows them.
 import {
   createKeyValue,

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { repository } from '../../local/support/repository.ts';
 
-/** The commit of 0.8.0. */
-export const LAST_RELEASE = 'cbf9904a';
+/** The commit of 0.9.0. */
+export const LAST_RELEASE = '2226b086';
 
 /** Returns its folder. The first call installs its dependencies from the npm registry. */
 export function installLastRelease(): string {

@@ -204,7 +204,7 @@ it('keeps an access rule from the API, and fails, until the edited file is reloa
   expect([(await call('/page')).status, (await call('/version')).body]).toEqual([200, 'two']);
 });
 
-it('leaves a server of a release before 0.8.0 serving, and says to stop it first', SLOW, async (test) => {
+it('leaves a server of a release before 0.9.0 serving, and says to stop it first', SLOW, async (test) => {
   const service = await startService(test);
   const { state, restart } = service;
   const socket = join(state, readFileSync(join(state, 'restart-socket'), 'utf8'), '../about');
@@ -218,10 +218,10 @@ it('leaves a server of a release before 0.8.0 serving, and says to stop it first
   // A supervisor of release 0.4.0 does not describe itself.
   renameSync(socket, `${socket}.own`);
   expect(await restart()).toEqual(refusal('does not name its release'));
-  const described = JSON.stringify({ ...own, release: { ...own?.release, version: '0.7.0' } });
+  const described = JSON.stringify({ ...own, release: { ...own?.release, version: '0.8.0' } });
   const earlier = createServer((connection) => connection.end(described));
   await once(earlier.listen(socket), 'listening');
-  expect(await restart()).toEqual(refusal('release 0\\.7\\.0'));
+  expect(await restart()).toEqual(refusal('release 0\\.8\\.0'));
   await once(earlier.close(), 'close');
   expect(workerdsOf(service)).toEqual(old);
   renameSync(`${socket}.own`, socket);
