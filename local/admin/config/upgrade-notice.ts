@@ -16,7 +16,7 @@ export function upgradeNotice(parsed: ParsedConfig | undefined): {
   const lines = [
     `If this file was written for ${UPGRADE_FROM}, these upgrade steps apply:`,
     ...steps.map(({ subjects, step, section }) => `  ${listed(subjects)}: ${step} See ${PAGE}#${section}`),
-    `A file cannot show the other steps, such as \`roundel purge --all\`. See ${PAGE}`,
+    `For the steps that a file cannot show, and those from earlier releases, see ${PAGE}`,
   ];
   return { field: { upgradeSteps: steps }, text: `${lines.join('\n')}\n` };
 }

@@ -149,18 +149,14 @@ describe('config check without an edge', () => {
   });
 
   it('lists the upgrade steps of a file from the last release, as the edge does', async () => {
-    const path = file(
-      site([A], { cache: { enabled: true, sessionCookies: ['@common'], graceSeconds: 300 } }),
-    );
+    const path = file(site([A, { ...B, priority: 1 }]));
     const runs = [
       (...flags: string[]) => runAdmin('config', 'check', path, '--offline', ...flags),
       (...flags: string[]) => roundel('config', 'check', path, ...flags),
     ];
     for (const run of runs) {
-      expect(await run()).toMatchObject({ status: 0, stdout: expect.stringContaining('#the-grace-period') });
-      expect(JSON.parse((await run('--json')).stdout).upgradeSteps).toMatchObject([
-        { section: 'the-grace-period' },
-      ]);
+      expect(await run()).toMatchObject({ status: 0, stdout: expect.stringContaining('#ejection') });
+      expect(JSON.parse((await run('--json')).stdout).upgradeSteps).toMatchObject([{ section: 'ejection' }]);
     }
   });
 
