@@ -134,11 +134,6 @@ export class Directory extends ResumableObject<DirectoryEnv> implements Director
     return this.#membership.retention(request);
   }
 
-  /** Edges of 0.8.0 call `retention` by this name too. */
-  changeHolds(request: RetentionRequest): Promise<RetentionView> {
-    return this.retention(request);
-  }
-
   isGraceInUse(): Promise<boolean> {
     return this.#configuration.isGraceInUse();
   }

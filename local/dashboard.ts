@@ -27,7 +27,7 @@ async function runDashboard({ port, ...flags }: DashboardFlags): Promise<void> {
   if (!headers.has(DASHBOARD_SERVER_FIELD)) {
     throw new Failure(
       'failed',
-      `Cannot serve the dashboard of ${control}: it runs release 0.8.0 or earlier, or a proxy removes the header ${DASHBOARD_SERVER_FIELD}`,
+      `Cannot serve the dashboard of ${control}: its response lacks the header ${DASHBOARD_SERVER_FIELD}, which a proxy must pass on`,
     );
   }
   const { origin, pathname: prefix, protocol } = new URL(control);

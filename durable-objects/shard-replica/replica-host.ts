@@ -5,7 +5,7 @@
 import { VerdictTable } from '../../core/cache/coalescing/verdict-table.ts';
 import { RollbackDetector } from '../../core/control-plane/purging/rollback-detector.ts';
 import type { NewEvent } from '../../core/events/event.ts';
-import { isUnderstood } from '../../core/replication/state/messages.ts';
+import { PROTOCOL_VERSION } from '../../core/replication/state/messages.ts';
 import type { Identity } from '../../core/replication/state/store.ts';
 import { within } from '../../runtime/waiting.ts';
 import type { DiskEnv } from '../directory/host-disk.ts';
@@ -108,7 +108,7 @@ export class ReplicaHost {
    * replica lacks the newest purge, its storage was rolled back, and this wipes it.
    */
   async ready(to: ReplicaAddress, header: EdgeHeader): Promise<Readiness> {
-    if (!isUnderstood(header.protocol)) return { type: 'unknown-protocol' };
+    if (header.protocol !== PROTOCOL_VERSION) return { type: 'unknown-protocol' };
     this.newestVersions.observe(header, Date.now(), this.#isOnlyReplica);
     const calls = this.#running?.peers.depthErrors.take(Date.now()) ?? 0;
     if (calls > 0) this.#report('calls-too-deep', to.name, { shard: to.shard, member: to.member, calls });

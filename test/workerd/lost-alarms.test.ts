@@ -18,7 +18,7 @@ const senderOn = ({ storage }: DurableObjectState) =>
     storeEvents: vi.fn(),
     figures: vi.fn(),
     runs: () => [],
-    context: () => ({ failures: [], routes: [], urls: [] }),
+    context: () => ({ failures: [], shares: [] }),
     missingPages: () => undefined,
     recentUrls: () => [],
     passiveHealth: () => [],

@@ -116,10 +116,6 @@ export function selectionOf(body: PurgeOptions, config: Config, role: Role): Sel
   };
 }
 
-/**
- * `keyTags` is a field of its own because the last release, which may get the request during an upgrade, would empty
- * the whole namespace if it came with `tags`.
- */
 function selectionOfKeys(body: PurgeOptions, role: Role): Selection {
   const { namespaces, keyTags = [] } = body;
   if (role === 'cache-purge') {

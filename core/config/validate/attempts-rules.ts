@@ -63,7 +63,7 @@ function adjustTimeouts({ timeouts, retry }: Pool, given: unknown): Pool['timeou
   const totalMs = givenMs('totalMs') ?? Math.max(timeouts.totalMs, Math.min(waitMs * shares, TIMEOUT_MS_MAX));
   const attemptMs = Math.min(givenMs('attemptMs') ?? waitMs, givenMs('firstByteMs') ?? waitMs, totalMs);
   const idleMs = givenMs('idleMs') ?? Math.min(Math.max(timeouts.idleMs, waitMs), totalMs);
-  // Roundel reads only `attemptMs`. `explain` shows both names, and an edge of 0.8.0 needs both.
+  // Roundel reads only `attemptMs`, but `explain` shows both names.
   return { totalMs, attemptMs, firstByteMs: attemptMs, idleMs };
 }
 

@@ -5,8 +5,8 @@ export interface PurgeSelection {
   /** Canonical cache keys of URLs; every variant. */
   readonly keys: readonly string[];
   /**
-   * Each `namespacedTag` covers key-value entries. The last release also sends and stores plain tags here, which cover
-   * both responses and the entries of all namespaces.
+   * Each `namespacedTag` covers key-value entries. Purges that earlier releases have stored also have plain tags here,
+   * which cover both responses and the entries of all namespaces.
    */
   readonly tags: readonly string[];
   /**

@@ -20,8 +20,6 @@ export const newestVersionIn = (list: ServerList): number =>
     ),
   );
 
-/** A server of 0.8.0 reports only its version. */
+/** A server that is starting has no floor yet. */
 export const serversBelow = (wanted: number, list: ServerList): string[] =>
-  Object.entries(list).flatMap(([address, { version = 0, floor = version }]) =>
-    floor < wanted ? address : [],
-  );
+  Object.entries(list).flatMap(([address, { floor = 0 }]) => (floor < wanted ? address : []));

@@ -76,8 +76,6 @@ export function failureContextOf(
     shares: urlRuns(runs)
       .filter(({ failed }) => ofPools.some((pool) => 2 * failed > pool.failed))
       .map((run) => shareOf(run, sources, nowMs)),
-    urls: [],
-    routes: [],
   };
 }
 

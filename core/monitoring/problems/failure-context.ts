@@ -21,11 +21,8 @@ export interface UrlShare {
 export interface FailureContext {
   /** The newest first. */
   readonly failures: readonly FailedRequest[];
-  /** Of each URL that may be all that fails in its pool. 0.8.0 does not send them. */
-  readonly shares?: readonly UrlShare[];
-  /** During an upgrade, an edge of 0.8.0 reads these two. */
-  readonly urls?: readonly never[];
-  readonly routes?: readonly never[];
+  /** Of each URL that may be all that fails in its pool. */
+  readonly shares: readonly UrlShare[];
 }
 
 /** A URL that has been both served and answered with 404 in the last hour. The backends are `POOL/BACKEND`. */

@@ -22,7 +22,7 @@ export function isOfMinorUrl(
   if (worst?.role !== 'minor' || 2 * worst.failed <= run.failed) return false;
   // A share would not do: after hours of a broken feed, an outage would take as long to show.
   if (others.reduce((sum, { failed }) => sum + failed, 0) >= FAILURES_MIN) return false;
-  const share = context?.shares?.find(({ route, name }) => route === worst.subject && name === nameOf(worst));
+  const share = context?.shares.find(({ route, name }) => route === worst.subject && name === nameOf(worst));
   if (share === undefined) return false;
   const ofPool = share.routes.reduce((sum, [route, count]) => sum + (routes.includes(route) ? count : 0), 0);
   return !isBeyondChance({ requests: Math.max(ofPool, share.requests), failed: share.requests });

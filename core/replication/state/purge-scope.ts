@@ -48,10 +48,7 @@ export function kindOfScope(scope: string): ScopeKind {
 /** It begins with a comma, so no tag that a client or an origin gives equals one. */
 const NAMESPACED_TAG = /^,keys (\S+) (.*)$/s;
 
-/**
- * Selects the key-value entries that have the tag in this namespace. It is a tag and no selector of its own, because
- * the last release must be able to store and pass on every command.
- */
+/** Selects the key-value entries that have the tag in this namespace. Logs and stamps store it in this form. */
 export const namespacedTag = (namespace: string, tag: string): string => `,keys ${namespace} ${tag}`;
 
 /** The reverse of `namespacedTag`. A plain tag has no namespace. */

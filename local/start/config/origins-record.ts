@@ -16,7 +16,7 @@ export interface OriginsRecord {
 }
 
 const RECORD_FILE = 'origins.json';
-/** The record of 0.8.0, which has only the configuration's digest. Without it, a rollback would replace the configuration. */
+/** The record of releases up to 0.8.0, which has only the configuration's digest. */
 const DIGEST_FILE = 'config-given';
 /** Its lines are the digests of the sites that have been started, from the second line on. */
 const ROUTES_FILE = 'origin-routes';
@@ -37,18 +37,15 @@ export function recordedConfig(origins: Origins, stateFolder: string): string | 
 
 /** Null after a start without `--origin`. */
 export async function writeOriginsRecord(record: OriginsRecord | null, stateFolder: string): Promise<void> {
-  const texts = {
-    [RECORD_FILE]: record && JSON.stringify({ flags: record.flags, text: record.text }),
-    [DIGEST_FILE]: record && digestLineOf(record.text),
-  };
-  for (const [name, text] of Object.entries(texts)) {
-    const file = join(stateFolder, name);
-    if (text === null) await rm(file, { force: true });
-    else if (text !== textIn(file)) {
-      await writeFile(`${file}.new`, text, { flush: true });
-      await rename(`${file}.new`, file);
-    }
+  const file = join(stateFolder, RECORD_FILE);
+  const text = record && JSON.stringify({ flags: record.flags, text: record.text });
+  if (text === null) await rm(file, { force: true });
+  else if (text !== textIn(file)) {
+    await writeFile(`${file}.new`, text, { flush: true });
+    await rename(`${file}.new`, file);
   }
+  // It describes an earlier start. It goes last, so that a crash leaves one of the two records.
+  await rm(join(stateFolder, DIGEST_FILE), { force: true });
 }
 
 /**

@@ -35,8 +35,8 @@ export interface Description {
   /** Only the serving supervisor can empty the cache, if a restart needs its space. */
   readonly disk?: DiskServiceAddress | undefined;
   /** It frees this port when it retires. */
-  readonly dashboardPort?: number;
-  readonly dashboardUrl?: string;
+  readonly dashboardPort: number;
+  readonly dashboardUrl: string;
   /** Those of its start. */
   readonly warnings: readonly string[];
   /** The variables that .dev.vars has changed since then. */

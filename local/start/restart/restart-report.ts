@@ -23,7 +23,7 @@ export function restartReport(
     (name) => matters(name) && !(name in after.variables),
   );
   const lines = ['Restarted.', `Release ${after.release.version} serves, from ${after.release.folder}.`];
-  if (after.dashboardUrl !== undefined && after.dashboardUrl !== before?.dashboardUrl)
+  if (after.dashboardUrl !== before?.dashboardUrl)
     lines.push(`The dashboard is now at ${after.dashboardUrl}`);
   if (ignored.length > 0)
     lines.push(`Ignored ${ignored.join(', ')}: the server keeps its environment without --replace-env.`);

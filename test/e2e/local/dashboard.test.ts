@@ -118,7 +118,7 @@ it('keeps its port for the next start, unless that is taken', async () => {
   }
 });
 
-it('`roundel dashboard` refuses a site, an edge of 0.8.0 and a port in use', async () => {
+it('`roundel dashboard` refuses a site, a proxy that removes its header, and a port in use', async () => {
   const problem = JSON.stringify({
     type: 'urn:roundel:problem:unauthorized',
     title: 'No',
@@ -126,14 +126,14 @@ it('`roundel dashboard` refuses a site, an edge of 0.8.0 and a port in use', asy
     detail: 'No',
   });
   const port = await listen(({ url = '' }, response) => {
-    if (url.startsWith('/new/')) response.setHeader('sec-roundel-dashboard', '?1');
+    if (url.startsWith('/edge/')) response.setHeader('sec-roundel-dashboard', '?1');
     if (url.startsWith('/site/')) response.end('a page');
     else response.writeHead(401).end(problem);
   });
   for (const [path, cause] of [
     ['site', 'not an edge'],
-    ['old', '0.8.0'],
-    ['new', 'EADDRINUSE'],
+    ['proxied', 'lacks the header'],
+    ['edge', 'EADDRINUSE'],
   ] as const) {
     const command = runDashboard('--url', `http://127.0.0.1:${port}/${path}`, '--port', String(port));
     expect([await command.ended, command.stderr()]).toEqual([1, expect.stringContaining(cause)]);

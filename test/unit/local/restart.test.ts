@@ -41,6 +41,8 @@ it('names the release, and the ignored and dropped variables that matter to the 
     variables,
     config: { key: { secret: 'KEY' } },
     file: null,
+    dashboardPort: 3_000,
+    dashboardUrl: 'http://127.0.0.1:3000/_roundel/',
     warnings: ['a warning'],
   });
   const kept = { KEY: 'a', ROUNDEL_REGION: 'EU' };

@@ -134,7 +134,7 @@ export class ScriptCommands {
     const { pattern, kind, count } = options;
     if (name === 'KEYS') return yield* this.#allKeys(pattern);
     if (space.scanPages) this.#scans ??= new ScriptScans(space, space.scanPages);
-    // An edge of an earlier release sends its combiner all keys, and cannot continue a cursor.
+    // The first run has no pages. `#allKeys` then asks for a listing, and the script runs again with them.
     const [next, keys] = this.#scans
       ? yield* this.#scans.page(cursor, pattern, count)
       : ['0', yield* this.#allKeys(pattern)];

@@ -16,9 +16,7 @@ it('lists the servers that may still route by an older version', () => {
   const list = listOf({
     refusing: { version: 4, floor: 5 },
     behind: { version: 5, floor: 4 },
-    currentWithoutFloor: { version: 5 },
-    behindWithoutFloor: { version: 4 },
     starting: {},
   });
-  expect(serversBelow(5, list)).toEqual(['behind', 'behindWithoutFloor', 'starting']);
+  expect(serversBelow(5, list)).toEqual(['behind', 'starting']);
 });
