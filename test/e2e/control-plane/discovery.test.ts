@@ -13,10 +13,12 @@ import { reservePort } from '../../../tools/bench/harness/reserve-port.ts';
 import { startBrowser } from '../../support/clients/browser.ts';
 import { startUsers } from '../../support/clients/steady-users.ts';
 import { roundelAt } from '../../support/local/roundel-command.ts';
+import { silentHost } from '../../support/origins/silent-host.ts';
 import { adminCalls } from '../../support/product/admin-calls.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
 import { startConsul, startDnsmasq } from '../../support/programs/name-servers.ts';
 import { needs } from '../../support/programs/program-path.ts';
+import { onlyIf } from '../../support/runner/only-if.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const CONFIG_MS = 2_000;
@@ -404,17 +406,28 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
     },
   );
 
-  it('keeps a backend without a health check that resets requests while the lookup fails', async () => {
-    const a = await startBackend();
-    const dns = await startDnsmasq(...srvRecords(a));
-    const pool = await configure(() => ({ discovery: srv([dns.address]) }));
-    await untilServedBy(a);
+  it('keeps a backend without a health check whose connections time out while the lookup fails', {
+    ...onlyIf(process.platform === 'linux', 'needs Linux'),
+    tags: 'slow',
+  }, async () => {
+    const [host, refusing] = [await silentHost(), await startBackend()];
+    onTestFinished(host.stop);
+    const port = Number(new URL(host.url).port);
+    const dns = await startDnsmasq(...srvRecords({ port }, refusing));
+    const pool = await configure(() => ({ discovery: srv([dns.address]), timeouts: { attemptMs: 4_000 } }));
+    await waitUntil(async () => (await pool.urls()).length === 2);
     await dns.stop();
-    await waitUntil(async () => (await pool.holds())[a.id] === 'lookup-failed');
-    a.fault = 'reset';
-    expect(await shares()).toHaveProperty('502');
-    a.fault = '';
-    await untilServedBy(a);
+    await waitUntil(async () => (await pool.holds())[refusing.id] === 'lookup-failed');
+    await waitUntil(async () => {
+      await shares(1);
+      return (await product.api.events()).events.some(
+        ({ type, subject }) => type === 'origin-unreachable' && subject === `${pool.name}/127.0.0.1-${port}`,
+      );
+    });
+    // The monitor gets this report after the other.
+    refusing.stop();
+    await waitUntil(async () => (await shares(1)) && !(refusing.id in (await pool.holds())));
+    expect(await pool.urls()).toEqual([host.url]);
   });
 
   it('finds the replacement of an unreachable backend before the next interval', async () => {
