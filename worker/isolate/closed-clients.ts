@@ -16,7 +16,7 @@ interface ClientRequest {
 /** The least time between lookups for requests that wait for a backend, and the age from which they cause them. */
 const INTERVAL_MS = 100;
 /** A request that is watched is checked at this interval, and causes a lookup if the list is half as old. */
-const WATCH_MS = 1_000;
+export const WATCH_MS = 1_000;
 /** One request's timer checks for all, so a crowd needs few. */
 const TIMERS_PER_SECOND = 2;
 const TIMEOUT_MS = 5_000;

@@ -1,5 +1,5 @@
 // Decides whether a request that waits for a backend, or for its response, is still wanted.
-import { mayInvalidate } from '../../../core/cache/purging/invalidation.ts';
+import { WATCH_MS } from '../../isolate/closed-clients.ts';
 import type { RuntimeBackend } from '../../isolate/runtime-pool.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { isCacheEmpty } from './is-cache-empty.ts';
@@ -28,7 +28,7 @@ export function checkAbandoned(ctx: RequestContext): boolean {
 }
 
 /**
- * Aborts an attempt once its client has closed the connection, unless it fetches for the cache. An auth service is
+ * Aborts an attempt once its client has left, unless it fetches for the cache. An auth service is
  * left to respond, since its failure may admit the request. So is a write while anything is cached, since only its
  * response names the pages to purge. Returns the function that ends the watch, if there is one.
  */
@@ -52,18 +52,27 @@ export function abortIfAbandoned(
   };
   const { abandonedWrites } = backend.state;
   let isStopped = false;
+  let hasLeft = false;
   let release = (): void => {};
-  const stopWatching = edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, () => {
-    const mayPurge =
-      !hasResponded &&
-      mayInvalidate(request.method) &&
-      ctx.snapshot.config.routes.some(({ cache }) => cache.enabled);
-    if (!mayPurge || abandonedWrites.count(edge.now()) >= ABANDONED_WRITES_MAX) return abort();
-    release = abandonedWrites.acquire(edge.now(), ABANDONED_WRITE_TTL_MS);
-    void isCacheEmpty(ctx).then((isEmpty) => isEmpty && !isStopped && abort());
-  });
+  const onLeft = (): void => {
+    // A reset may follow a close.
+    if (isStopped || hasLeft) return;
+    hasLeft = true;
+    if (hasResponded || !ctx.mayPurge || abandonedWrites.count(edge.now()) >= ABANDONED_WRITES_MAX) abort();
+    else {
+      release = abandonedWrites.acquire(edge.now(), ABANDONED_WRITE_TTL_MS);
+      void isCacheEmpty(ctx).then((isEmpty) => isEmpty && !isStopped && abort());
+    }
+  };
+  const stopWatching = edge.closedClients.watch(request, ctx.startedAt, ctx.executionCtx, onLeft);
+  // A reset aborts the signal instead, as does any disconnect on Cloudflare, and only a write outlives that. It gets the
+  // time that a close takes to notice, or the first cancellations of a crowd would spare the rest as `mayBeFrozen`.
+  const watchSignal = () =>
+    request.signal.aborted ? onLeft() : request.signal.addEventListener('abort', onLeft);
+  const timer = ctx.mayPurge ? setTimeout(watchSignal, WATCH_MS) : null;
   return () => {
     isStopped = true;
+    if (timer !== null) clearTimeout(timer);
     stopWatching();
     release();
   };

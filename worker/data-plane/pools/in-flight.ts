@@ -20,10 +20,12 @@ interface Holder {
   /** `signal` aborts when the client disconnects (compatibility flag enable_request_signal). */
   readonly request: { readonly signal: AbortSignal };
   readonly executionCtx: Background;
+  /** Such a write goes on without its client, so it keeps its slot. Default false. */
+  readonly mayPurge?: boolean;
 }
 
 export function trackInFlight(
-  { edge, request, executionCtx }: Holder,
+  { edge, request, executionCtx, mayPurge }: Holder,
   pool: RuntimePool,
   { state: { inFlight }, isLoadUsed }: RuntimeBackend,
   nowMs: number,
@@ -39,7 +41,7 @@ export function trackInFlight(
     edge.waits.wakeHead(pool.state.permits);
   };
   // A listener frees the slot at once, but takes a twentieth of a short request's time.
-  if (isLoadUsed) {
+  if (isLoadUsed && !mayPurge) {
     // The client may have left during the cache lookup.
     if (request.signal.aborted) release();
     else request.signal.addEventListener('abort', release);
@@ -50,10 +52,10 @@ export function trackInFlight(
       if (isReleased || stopRenewing !== null) return;
       const renew = (other?: Background): void => {
         releasePermit();
-        if (other === undefined && request.signal.aborted) release();
+        if (other === undefined && !mayPurge && request.signal.aborted) release();
         else releasePermit = inFlight.acquire(edge.now(), PERMIT_TTL_MS);
       };
-      stopRenewing = edge.renewals.start(executionCtx, renew, request);
+      stopRenewing = edge.renewals.start(executionCtx, renew, mayPurge ? undefined : request);
     },
   };
 }

@@ -32,10 +32,15 @@ function backendWith(settings: { readonly maxInFlight?: number; readonly strateg
   if (!pool || !backend) throw new Error('There is no backend');
   return {
     queue: () => edge.waits.join(pool.state.permits).pause(AN_HOUR),
-    enter() {
+    enter(mayPurge = false) {
       const client = new AbortController();
       return {
-        ...trackInFlight({ edge, request: client, executionCtx: { waitUntil() {} } }, pool, backend, 0),
+        ...trackInFlight(
+          { edge, request: client, executionCtx: { waitUntil() {} }, mayPurge },
+          pool,
+          backend,
+          0,
+        ),
         client,
       };
     },
@@ -86,6 +91,16 @@ it.each(SETTINGS)('count until they end or their client leaves: %s', async (_, s
   one.release();
   other.release();
   expect([await countAt(AN_HOUR + delayMs), vi.getTimerCount()]).toEqual([0, 0]);
+});
+
+it.each(SETTINGS)('count without their client if they may purge: %s', async (_, settings) => {
+  const { enter, countAt } = backendWith(settings);
+  const write = enter(true);
+  write.markLongRunning();
+  write.client.abort();
+  expect(await countAt(AN_HOUR)).toBe(1);
+  write.release();
+  expect([await countAt(AN_HOUR), vi.getTimerCount()]).toEqual([0, 0]);
 });
 
 it.each(SETTINGS)('expire if a long one is cancelled without a signal: %s', async (_, settings) => {
