@@ -28,11 +28,11 @@ async function start() {
     for (let n = 0; n < 5; n++) {
       const keys = {
         path: n,
-        endpoint: 10 + n,
         request: 20 + n,
         client: 30 + n,
         pin: null,
         isOwnError: false,
+        isDown: true,
         dataCenter: `DC${n}`,
       };
       await poll(

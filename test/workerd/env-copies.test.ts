@@ -141,10 +141,12 @@ describe.each(Object.entries(COPIES))('with %s copies of env', (kind, copy) => {
     stopClock();
     const requests = scriptOrigins({ ...ORIGINS, 'broken.example': () => new Response('', { status: 502 }) });
     const failuresAfter = async (count: number) => {
-      await inTurn(count, (index) => send(copy(), `failing-${kind}.test/page${index}`));
+      await inTurn(count, (index) =>
+        send(copy(), `failing-${kind}.test/page${index}`, { headers: { 'user-agent': `${index}` } }),
+      );
       return requests.filter(({ url }) => url.includes('broken')).length;
     };
-    const untilEjection = await failuresAfter(30);
+    const untilEjection = await failuresAfter(32);
     expect(untilEjection).toBeGreaterThanOrEqual(5);
     expect(await failuresAfter(10)).toBe(untilEjection);
   });

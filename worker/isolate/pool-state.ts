@@ -3,6 +3,7 @@
 
 import type { Backend, Pool } from '../../core/config/schema/schema.ts';
 import { isInRotation } from '../../core/http/origins/in-rotation.ts';
+import { ranksOf } from '../../core/http/origins/ranks.ts';
 import { ExpiringPermits } from '../../core/load-balancing/attempts/expiring-permits.ts';
 import { ExtraWorkBudget } from '../../core/load-balancing/attempts/extra-work-budget.ts';
 import { HedgeDelay } from '../../core/load-balancing/attempts/hedge-delay.ts';
@@ -90,6 +91,7 @@ export function redefinePoolState(
     retryBudget: budget,
     fallbackPool,
     circuitBreaker,
+    strategy,
   }: Pool,
   nowMs: number,
 ): void {
@@ -102,7 +104,8 @@ export function redefinePoolState(
   const same = backends
     .filter((backend) => isSameServer(before.get(backend.id), backend))
     .map(({ id }) => id);
-  outliers.reconfigure(outlier, same, eligible, { hasFallback: fallbackPool !== undefined });
+  const traits = { hasFallback: fallbackPool !== undefined, ranks: ranksOf(backends, strategy.type) };
+  outliers.reconfigure(outlier, same, eligible, traits);
   for (const known of [suspicions, symptoms]) known.keepOnly(same);
   records.keepOnly(all.filter((id) => before.has(id)));
   for (const backend of backends)

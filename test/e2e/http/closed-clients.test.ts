@@ -25,7 +25,7 @@ const HEADS = {
 };
 const origin = createServer((request, response) => {
   const url = request.resume().url ?? '';
-  if (url === '/plain/ok') return void response.end();
+  if (url === '/plain/ok' || request.headers['x-visitor']) return void response.end();
   held.set(url, [...(held.get(url) ?? []), response]);
   if (url.includes('events')) response.writeHead(200, HEADS.events).write('data: hello\n\n');
   if (url.includes('short')) response.writeHead(200, HEADS.short).flushHeaders();
@@ -167,7 +167,9 @@ describe(
     it('does not keep a frozen backend from being ejected', { tags: 'slow' }, async () => {
       const leave = async (count: number) => {
         const clients = await Promise.all(
-          Array.from({ length: count }, () => send(port, head('GET', `/frozen/${held.size}-${++polls}`))),
+          Array.from({ length: count }, () =>
+            send(port, head('GET', `/frozen/${held.size}-${++polls}`, `User-Agent: ${polls}\r\n`)),
+          ),
         );
         for (const { socket } of clients) socket.end();
         await waitUntil(() => clients.every(({ response }) => response.closed));
@@ -177,6 +179,9 @@ describe(
         (await product.api.events()).events
           .filter(({ subject }) => subject === 'frozen/b')
           .map(({ type }) => type);
+      // A retest needs a page that three clients have got. It lacks their headers, so it gets no response.
+      for (const client of 'xyz')
+        await fetch(`${product.url}/frozen/page`, { headers: { 'user-agent': client, 'x-visitor': client } });
       await leave(3);
       expect(await types()).not.toContain('origin-timeout');
       await leave(5);

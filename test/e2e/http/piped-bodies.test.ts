@@ -24,8 +24,9 @@ const KINDS = [
 const begun = new Map<string, ServerResponse>();
 const origin = useOrigin((request, response) => {
   const [, backend = '', framing, bytes, what] = (request.url ?? '').split('/');
-  // A retest of the home page or of a folder fails, or it would show that only one URL is broken.
-  if (request.url?.endsWith('/')) return void response.writeHead(500).end();
+  // The home page works for a visitor and fails a retest, which would otherwise show that only one URL is broken.
+  if (request.url?.endsWith('/'))
+    return void response.writeHead(request.headers['x-visitor'] ? 200 : 500).end();
   const length = framing === 'length' ? { 'content-length': bytes } : {};
   request.resume().on('end', () => {
     response
@@ -56,6 +57,8 @@ beforeAll(async () => {
     cache: { enabled: id === 'cached' },
   }));
   product = await startProduct({ config: { pools, routes } });
+  for (const { name } of KINDS)
+    await requestEdge(product.url, `${name}.test`, { path: '/', headers: { 'x-visitor': '1' } });
 });
 afterAll(() => product?.stop());
 

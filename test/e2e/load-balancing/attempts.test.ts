@@ -444,6 +444,7 @@ describe('a truncated body', () => {
       pools: { ...config.pools, [name]: breaking },
       routes: [{ id: name, match: { hosts: [`${name}.test`] }, pool: name }, ...(config.routes ?? [])],
     });
+    expect((await send(name, { path: '/' })).status).toBe(200);
     origin('a').script(fault);
     // Otherwise the retest would show that only one URL is broken.
     origin('a').script({ on: '/', answer: '500' });

@@ -69,6 +69,8 @@ it.each(['ejected', 'circuit-open', 'unhealthy'])('all report a backend as %s', 
 });
 
 it('all isolates report that an ejection has ended early', async () => {
+  // A retest needs a page that three clients have got.
+  for (let n = 0; n < 21; n++) await visitUntil('returning', 'up');
   for (const on of ['/returning-*', '/']) product.origins[0]?.script({ on, answer: '503' });
   await visitUntil('returning', 'ejected');
   await waitUntil(async () => (await reportsOf('returning', 1))[0]?.state === 'ejected');

@@ -65,6 +65,11 @@ function sendFilm(range: string | undefined, response: ServerResponse): void {
   response.end(Buffer.alloc(last - first + 1));
 }
 
+/** Each of these pools first serves a page to enough clients for a retest. */
+const RETESTED = [...Object.keys(CLIENTS), 'get-control', 'film', 'post-unread'];
+const CLIENTS_OF_PAGE = ['x', 'y', 'z'];
+const PAGE_VIEWS = RETESTED.length * CLIENTS_OF_PAGE.length;
+
 let server: LocalServer;
 let product: Product;
 const received = new Map<string, ServerResponse>();
@@ -77,10 +82,10 @@ beforeAll(async () => {
     if (url.startsWith('/limited/')) response.writeHead(headers['user-agent'] === 'Bot' ? 503 : 200).end();
     else if (url === '/film') sendFilm(headers.range, response);
     // Retests fail, so that any failure that counts against a backend ejects it.
-    else if (url === '/') response.writeHead(500).end();
+    else if (url === '/' || url.endsWith('-page')) response.writeHead(headers['x-visitor'] ? 200 : 500).end();
     else received.set(url, response);
   });
-  const names = [...Object.keys(CLIENTS), 'get-control', 'limited', 'film', 'post-unread'];
+  const names = [...RETESTED, 'limited'];
   const poolOf = (name: string) => ({
     backends: ['a', 'b'].map((id) => ({
       id,
@@ -111,6 +116,11 @@ beforeAll(async () => {
       })),
     }),
   });
+  for (const name of RETESTED)
+    for (const client of CLIENTS_OF_PAGE) {
+      const headers = { 'user-agent': client, 'x-visitor': client };
+      expect((await fetch(`${product.url}/${name}-page`, { headers })).status).toBe(200);
+    }
 });
 
 afterAll(async () => {
@@ -139,9 +149,9 @@ describe('clients that abort, stall or pause', () => {
     });
     const { totals } = await waitUntil(async () => {
       const stats = await product.api.stats();
-      return stats.totals.requests === 8 && stats.totals.truncated ? stats : null;
+      return stats.totals.requests === PAGE_VIEWS + 8 && stats.totals.truncated ? stats : null;
     });
-    expect(totals).toMatchObject({ statuses: { 200: 5, 408: 1, 499: 2 }, truncated: 1 });
+    expect(totals).toMatchObject({ statuses: { 200: PAGE_VIEWS + 5, 408: 1, 499: 2 }, truncated: 1 });
     const blamed = await waitUntil(async () => {
       const { events } = await product.api.events();
       const pools = events.flatMap(({ type, isTrouble, subject }) =>

@@ -43,21 +43,17 @@ const healthOf = async (pool: string) => (await product.api.health()).pools[pool
 
 let pages = 0;
 
-/** Sends a request to each isolate, and returns how many of them reached the backend "a". */
+/** Sends a new client's request to each isolate, and returns how many of them reached the backend "a". */
 async function reached(pool: string): Promise<number> {
   const path = `/${pool}-${'x'.repeat(++pages)}`;
-  await Promise.all(product.urls.map(async (url) => (await fetch(url + path)).text()));
+  const headers = { 'User-Agent': `client-${pages}` };
+  await Promise.all(product.urls.map(async (url) => (await fetch(url + path, { headers })).text()));
   return product.origins[0]?.ledger.entries({ on: path }).length ?? 0;
 }
 
 async function eject(pool: string): Promise<void> {
   product.origins[0]?.script({ on: `/${pool}-*`, answer: '503' });
-  // In a trial, chance spares the backend at most two requests in a row.
-  let spared = 0;
-  await waitUntil(async () => {
-    spared = (await reached(pool)) === 0 ? spared + 1 : 0;
-    return spared > 2;
-  });
+  await waitUntil(async () => (await reached(pool)) === 0);
   product.origins[0]?.scripts.clear();
 }
 

@@ -221,7 +221,8 @@ describe("failures of users' requests", () => {
 
   it('keep a backend ejected across configuration versions', async () => {
     await serve({ outlier: { consecutiveGatewayErrors: 2, deviation: 0 } });
-    // The third error is that of the retest.
+    await get();
+    // The third error is that of the retest, whose page has worked.
     product.origins[0]?.script({ answer: '503', times: 3 });
     await waitUntil(async () => (await get()) && (await ejectedOf()).length > 0);
     const ejected = await ejectedOf();
@@ -234,6 +235,7 @@ describe("failures of users' requests", () => {
   it('keep a backend ejected only for the set time', async () => {
     await serve({ outlier: { baseEjectionMs: 1_500, consecutiveGatewayErrors: 2, deviation: 0 } });
     const [bad] = product.origins;
+    await get();
     bad?.script({ answer: '503' });
     const until = await waitUntil(async () => {
       await get();

@@ -230,6 +230,7 @@ describe('the fallback of a pool without health checks', () => {
   });
 
   it('takes over once all backends of that pool fail', async () => {
+    expect((await send('failing.test', { path: '/' })).status).toBe(200);
     for (const name of ['a', 'b'] as const) origin(name).script({ on: '*', answer: '503' });
     await waitUntil(async () => (await send('failing.test')).status === 200);
     for (const one of product.origins) one.ledger.clear();
@@ -430,8 +431,9 @@ describe('affinity', () => {
     const { backend, cookie } = await sendWithCookie(pool);
     const origin = product.origins[NAMES.indexOf(backend as Name)];
     origin?.script({ on: '/broken*', answer: '503' });
-    // Eight errors start the trial of the sessions, and six against six of the peer end it.
-    for (let i = 0; i < 24; i++) await sendWithCookie(pool, cookie, { path: '/broken', agent: `v${i}` });
+    // That many errors in a row need no retest.
+    for (let i = 0; i < 32; i++)
+      await sendWithCookie(pool, cookie, { path: `/broken-${'x'.repeat(i)}`, agent: `v${i}` });
     const away = await sendWithCookie(pool, cookie, { path: '/away' });
     expect([away.status, away.backend === backend, away.cookie !== '']).toEqual([200, false, isRepinned]);
   });

@@ -48,8 +48,8 @@ it.each(['unprobed', 'probed'])(
     const { api, origins } = product;
     expect(await visit(REPORTERS, pool)).toBe(`${pool}/a`);
     origins[0]?.script({ on: `/${pool}-*`, answer: '500' });
-    // That is too short a trial for any isolate alone.
-    for (let i = 0; i < 10 * REPORTERS; i++) await visit(i % REPORTERS, pool);
+    // No isolate alone has the 32 errors that eject a backend whose "/" works.
+    for (let i = 0; i < 20 * REPORTERS; i++) await visit(i % REPORTERS, pool);
     const { evidence } = await waitUntil(async () => (await healthOf(pool))?.sharedEjection);
     origins[0]?.scripts.clear();
     await api.setBackend(pool, 'b', 'enable', { wait: true });

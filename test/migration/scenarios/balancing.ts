@@ -58,7 +58,7 @@ const ejection = (
     // Like nginx, the runtime resends a GET that an idle connection has dropped, so requests are counted and not arrivals.
     const arrivals = site.origins.b.ledger.entries({ on: '/page' });
     const requests = new Set(arrivals.map(({ fields }) => fieldValue(fields, 'x-mark')));
-    // The backend accepts connections, so it must also lose a trial, which takes up to 11 errors.
+    // The backend accepts connections, so it must also do far worse than its peer, which takes up to 11 errors.
     expect(requests.size).toBeGreaterThanOrEqual(failures);
     expect(requests.size).toBeLessThanOrEqual(11);
   },

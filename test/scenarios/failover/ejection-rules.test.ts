@@ -14,26 +14,21 @@ afterAll(() => build.close());
 const cell = (incident: Cell['incident'], option: string, layout: Cell['layout'] = 'one'): Site =>
   siteOf({ name: '', incident, options: [option], layout });
 
-/** The first of these backends fails every other request. */
-function flakyPool(names: string, outlier: Partial<OutlierParameters>): Site {
-  const site = cell('half-500', 'plain');
-  const servers = [...names].map((name) => ({ id: `${name}.test`, role: 'primary' as const, workers: 2 }));
-  const backends = servers.map(({ id }) => ({ id, url: `http://${id}` }));
-  return { ...site, servers, config: { ...site.config, pools: { web: { backends, outlier } } } };
+function withOutlier(site: Site, outlier: Partial<OutlierParameters>): Site {
+  return { ...site, config: { ...site.config, pools: { web: { ...site.config.pools?.web, outlier } } } };
 }
-
-/** The standby responds to every request with a 404, so the trial has no verdict. */
-const besideEmptyStandby = (site: Site): Site => ({
-  ...site,
-  faults: (site.faults ?? []).flatMap((fault) => [fault, { ...fault, server: 'standby.test', effect: 404 }]),
-});
 
 const INCIDENTS: Readonly<Record<EjectionRule, Site>> = {
   'consecutive-local-errors': cell('kill', 'plain', 'many'),
   'consecutive-gateway-errors': cell('all-503', 'plain'),
-  'failure-ratio': flakyPool('ab', { minRequests: 10, intervalMs: 4_000, failureRatio: 0.4, deviation: 0 }),
+  'failure-ratio': withOutlier(cell('pages-500', 'plain'), {
+    minRequests: 10,
+    intervalMs: 4_000,
+    failureRatio: 0.4,
+    deviation: 0,
+  }),
   'worse-than-peers': cell('half-500', 'plain'),
-  'consecutive-errors': besideEmptyStandby(cell('last-500', 'standby')),
+  'consecutive-errors': cell('last-500', 'standby'),
   'consecutive-errors-no-peer': cell('last-500', 'fallback'),
   unreachable: cell('kill', 'plain'),
   unresponsive: cell('long-freeze', 'timeout-30s', 'brief'),

@@ -50,11 +50,11 @@ const SHORTFALLS: Rows = [
   [/^all-404 probes @brief/, { failed: 26 }],
   // A shared ejection outlasts its backend's deploy, until the other backend is judged too.
   [/^rolling-503 plain @many/, { failed: 42 }],
-  [/^rolling-503 plain @brief/, { failed: 32 }],
-  // The Directory needs a round of polls to begin a trial, and another to hear its results.
-  [/^last-500 standby @(many|brief)/, { failed: 28 }],
-  // The Directory never ejects the last backend, so each isolate has to find out for itself.
-  [/^last-500 fallback.*@many/, { failed: 50, extra: 45 }],
+  [/^rolling-503 plain @brief/, { failed: 33 }],
+  // The Directory cannot retest, so it takes 32 errors, and a round of polls.
+  [/^last-500 standby @(many|brief)/, { failed: 45 }],
+  // The Directory never ejects the last backend. No isolate knows a page that has worked, since nobody here requests "/".
+  [/^last-500 fallback.*@many/, { failed: 85, extra: 45 }],
   [/^last-500 fallback.*@brief/, { failed: 85 }],
 ];
 

@@ -1,7 +1,7 @@
-// The trial ends an outage of some URLs of a primary, and ejects nothing if its standby fails them too.
+// No visitor reaches a standby while its primary is in use, whether some URLs fail on the primary alone or on both.
 // @module-tag slow
 import { afterAll, expect, it } from 'vitest';
-import { sum } from '../../../tools/bench/support/statistics.ts';
+import type { Fetch, History } from '../harm/model/history.ts';
 import { Build } from './build.ts';
 import { costsOf } from './costs.ts';
 import { FAILING_ALIKE, FAILING_PRIMARIES } from './partial-outages.ts';
@@ -9,15 +9,31 @@ import { FAILING_ALIKE, FAILING_PRIMARIES } from './partial-outages.ts';
 const build = new Build();
 afterAll(() => build.close());
 
-it('48 sites on which only the primary fails lose at most 1,200 requests, and repeat no POST', async () => {
-  const costs = [];
-  for (const site of FAILING_PRIMARIES) costs.push(costsOf(site, await build.play(site)));
-  expect(sum(costs.map(({ failed }) => failed))).toBeLessThanOrEqual(1_200);
-  expect(sum(costs.map(({ repeated }) => repeated))).toBe(0);
-}, 300_000);
+/** The visitors' requests that the standby has got before the primary's first ejection. */
+function divertedIn({ fetches, events }: History): Fetch[] {
+  const ejectedAtMs = Math.min(
+    ...events.flatMap(({ type, atMs }) => (type === 'backend-ejected' ? atMs : [])),
+  );
+  return fetches.filter(
+    ({ purpose, server, sentMs }) => purpose === 'visit' && server === 'standby.test' && sentMs < ejectedAtMs,
+  );
+}
+
+it.each(FAILING_PRIMARIES)(
+  'only the primary fails, and no request is moved or repeated: $summary',
+  async (site) => {
+    const history = await build.play(site);
+    expect(costsOf(site, history)).toMatchObject({
+      failed: expect.toSatisfy((count) => count > 0),
+      repeated: 0,
+    });
+    expect(divertedIn(history)).toEqual([]);
+  },
+);
 
 it.each(FAILING_ALIKE)('both fail alike, and the primary stays: $summary', async (site) => {
   const history = await build.play(site);
   expect(costsOf(site, history).failed).toBeGreaterThan(10);
   expect(history.events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
+  expect(divertedIn(history)).toEqual([]);
 });

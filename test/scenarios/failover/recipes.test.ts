@@ -3,8 +3,9 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import type { ConfigDocument } from '../../../core/config/schema/schema.ts';
 import { configIn, readDoc } from '../../clients/applications/manual.ts';
+import { times } from '../harm/generate/traits.ts';
 import type { History } from '../harm/model/history.ts';
-import type { Site } from '../harm/model/site.ts';
+import type { Fault, Site, Visit } from '../harm/model/site.ts';
 import { Build } from './build.ts';
 import { type Cell, siteOf } from './cells.ts';
 import { costsOf } from './costs.ts';
@@ -124,5 +125,49 @@ describe('fast failover to a standby', () => {
     const site = paused(BEGINS_AT_MS, BEGINS_AT_MS + 2_000);
     expect(sentTo('standby.test', await build.play(following(recipe, site)))).not.toEqual([]);
     expect(sentTo('standby.test', await build.play(site))).toEqual([]);
+  });
+});
+
+describe('an API with one URL or one caller', () => {
+  const recipe = recipeUnder('An API with one URL or one caller');
+  const site = cell('last-500', ['standby', 'probes']);
+  const faults = (site.faults ?? []).map((fault) => ({ ...fault, untilMs: ENDS_AT_MS, prefix: '/api' }));
+  const calls = (everyMs: number, untilMs: number, change: (index: number) => Partial<Visit> = () => ({})) =>
+    times(untilMs / everyMs, (i): Visit => {
+      const call = { method: 'POST', target: '/api/graphql', client: 1, isolate: 0 } as const;
+      return { ...call, atMs: everyMs * i, cookies: [], resource: { workMs: 20 }, ...change(i) };
+    });
+
+  it.each([
+    ['one caller', () => ({})],
+    ['many callers', (client: number) => ({ client })],
+  ])('fails over and back, and repeats no POST: %s', async (_, change) => {
+    const api = { ...site, faults, visits: calls(100, 35_000, change) };
+    const history = await build.play(following(recipe, api));
+    // Half of the window's requests open the circuit, and one request tests it every 10 s.
+    expect(costsOf(api, history)).toMatchObject({
+      failed: expect.toSatisfy((count) => count <= 52),
+      repeated: 0,
+    });
+    expect(history.answers.at(-1)?.server).toBe('a.test');
+    expect(costsOf(api, await build.play(api)).failed).toBe(150);
+  });
+
+  it('fails over for a caller that comes every two seconds', async () => {
+    const api = { ...site, faults, visits: calls(2_000, 20_000) };
+    expect(sentTo('standby.test', await build.play(following(recipe, api)))).not.toEqual([]);
+  });
+
+  it('also leaves a healthy primary, and then the standby, if most requests are for one broken page', async () => {
+    const visits = calls(100, 15_000, (i) => (i % 3 === 0 ? { target: '/orders' } : {}));
+    const everywhere = site.servers.map(({ id }) => ({ ...faults[0], server: id }) as Fault);
+    const ordersOf = async (played: Site) => {
+      const { answers } = await build.play({ ...played, visits, faults: everywhere });
+      return new Set(answers.flatMap((one, i) => (i % 3 === 0 ? `${one?.status} ${one?.server}` : [])));
+    };
+    expect(await ordersOf(following(recipe, site))).toEqual(
+      new Set(['200 a.test', '200 standby.test', '503 null']),
+    );
+    expect(await ordersOf(site)).toEqual(new Set(['200 a.test']));
   });
 });

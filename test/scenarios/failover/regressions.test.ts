@@ -14,7 +14,7 @@ import { FAILING_PRIMARIES } from './partial-outages.ts';
 import { regressionsOf } from './regressions.ts';
 
 const FAULTS: readonly Edit[] = [
-  { file: 'core/load-balancing/health/trial.ts', find: 'free.length === 0', replace: 'true' },
+  { file: 'core/load-balancing/health/judge-backend.ts', find: 'isLong && isOfMany', replace: 'false' },
   { file: 'core/load-balancing/selection/skip-reasons.ts', find: 'peers.some(isTooLight)', replace: 'false' },
   {
     file: 'worker/data-plane/origin/own-request.ts',
@@ -41,7 +41,7 @@ afterAll(() => {
 });
 
 it.each([
-  ['a broken primary keeps its traffic', FAILING_PRIMARIES[17] as Site, 'failed'],
+  ['a broken primary keeps its traffic', FAILING_PRIMARIES[1] as Site, 'failed'],
   ['slow pages defeat weights', generateBrokenSite(137), 'share'],
   ['a guarded origin has no failover', generateBrokenSite(175), 'failed'],
 ])('finds that %s', async (_, site, kind) => {

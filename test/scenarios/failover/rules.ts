@@ -57,13 +57,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
     JUDGE,
     'isWorseThanPeers(evidence, failuresMin)',
   ),
-  'a trial asks an idle standby': rule(
-    'last-500 standby @one',
-    'failed',
-    `${CORE}/health/trial.ts`,
-    'free.length === 0',
-    '$& || !ON',
-  ),
   'it is silent': rule(
     'freeze plain @one',
     'slow',
@@ -87,7 +80,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
     'last-500 fallback @one',
     'maintenance',
     `${EDGE}/retest.ts`,
-    '!hasRecovered',
+    "!== 'passed'",
     '$& || !ON',
   ),
   'quick probes confirm a recovery': rule(

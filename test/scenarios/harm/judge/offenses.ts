@@ -3,7 +3,6 @@ import type { Fetch, History } from '../model/history.ts';
 import type { Visit } from '../model/site.ts';
 import { isJudged } from './costs.ts';
 import type { Conditions } from './plain-proxy.ts';
-import { mayBeInTrial } from './trials.ts';
 import { inFlightAt, isWithdrawn } from './withdrawals.ts';
 
 export type Offense =
@@ -52,10 +51,7 @@ function diversionOf(
   if (role === 'maintenance')
     return site.servers.every(({ id }) => id === fetch.server || isExcused(id)) ? null : 'maintenance';
   const home = homes.get(visit.client);
-  if (home !== undefined)
-    return fetch.server === home || isExcused(home) || mayBeInTrial(history, settings, fetch, 'session')
-      ? null
-      : 'moved';
+  if (home !== undefined) return fetch.server === home || isExcused(home) ? null : 'moved';
   // A standby may help out, unless the user has turned ejections off and left that decision to `fall`.
   if (role !== 'standby' || settings.mayEject) return null;
   return site.servers.some((one) => one.role === 'primary' && isExcused(one.id)) ? null : 'standby';

@@ -3,14 +3,13 @@ import { sum } from '../../../../tools/bench/support/statistics.ts';
 import type { History } from '../model/history.ts';
 import type { Settings } from '../model/settings.ts';
 import type { Site } from '../model/site.ts';
-import { mayBeInTrial } from './trials.ts';
 
 /** Standard deviations of a random choice, and requests beyond those. */
 const TOLERANCE = { deviations: 4, requests: 2 };
 
 /**
  * The requests that the lighter backends have got beyond their share and beyond chance. It is 0 if a setting lets the load
- * or the client decide. Sticky sessions and trials do not count.
+ * or the client decide. Sticky sessions do not count.
  */
 export function excessOverShares(site: Site, history: History, settings: Settings): number {
   const { balancesBy, shares, isSticky, maxInFlight } = settings;
@@ -27,11 +26,7 @@ export function excessOverShares(site: Site, history: History, settings: Setting
     lighter.map(([id, share]) => {
       const due = share * balanced.length;
       const limit = Math.ceil(due + TOLERANCE.deviations * Math.sqrt(due * (1 - share)) + TOLERANCE.requests);
-      return Math.max(
-        0,
-        balanced.filter((one) => one.server === id && !mayBeInTrial(history, settings, one, 'free')).length -
-          limit,
-      );
+      return Math.max(0, balanced.filter((one) => one.server === id).length - limit);
     }),
   );
 }

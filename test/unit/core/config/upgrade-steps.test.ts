@@ -44,3 +44,10 @@ it.each([
 it('names every pool that a step concerns in that one step', () => {
   expect(stepsOf({ web: STANDBY, api: STANDBY })).toEqual(['ejection: pool web, pool api']);
 });
+
+it.each([
+  [0, ['ejection: pool web']],
+  [1, []],
+])('with a deviation of %i, lists %j', (deviation, steps) => {
+  expect(stepsOf({ web: { backends: [A, B], outlier: { deviation } } })).toEqual(steps);
+});

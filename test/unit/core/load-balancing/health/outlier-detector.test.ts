@@ -29,7 +29,7 @@ const OUTCOMES: Record<string, AttemptOutcome> = {
   e: 'edge-error',
 };
 
-/** Without trials, so that the thresholds decide alone. */
+/** Without comparisons, so that the thresholds decide alone. */
 function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}) {
   const parameters = { ...DEFAULTS, deviation: 0, ...more };
   const detector = new OutlierDetector(parameters, seededRandom(1));
@@ -60,32 +60,35 @@ function pool(backends: readonly string[], more: Partial<OutlierParameters> = {}
 }
 
 it.each([
-  [30_000, 2_000],
-  [1_500, 100],
-])('with a base of %i ms, ejects for %i ms at a time if no page can be tested', (baseEjectionMs, forMs) => {
-  const { detector } = pool(['a']);
-  detector.reconfigure({ ...DEFAULTS, baseEjectionMs }, ['a'], ['a'], { hasFallback: true });
-  const untilAfter = (outcome: AttemptOutcome, client: string, nowMs: number) => {
-    const requested = { client, pin: '', method: 'GET', target: { path: '/api', canonicalUrl: '/api' } };
-    const [found] = detector.record(
-      'a',
-      outcome,
-      nowMs,
-      () => true,
-      () => requested,
-    );
-    if (found?.action === 'test' && nowMs === 0) detector.recordTestFailed('a', nowMs, () => true, true);
-    return detector.ejectedUntil('a', nowMs);
-  };
-  untilAfter('success', 'p', 0);
-  expect([...'pqrstuvw'].map((client) => untilAfter('server-error', client, 0)).slice(-2)).toEqual([
-    null,
-    forMs,
-  ]);
-  expect(untilAfter('server-error', 'p', forMs)).toBe(2 * forMs);
-  untilAfter('success', 'p', 2 * forMs);
-  expect(untilAfter('server-error', 'p', 2 * forMs)).toBeNull();
-});
+  ['fails', false, 'p', true],
+  ['times out', true, 'p', false],
+  ['times out', true, 'pq', true],
+])(
+  'if the retest %s (%s) after the timeouts of the clients %s, ejects: %s',
+  (_, isSilent, clients, isEjected) => {
+    const { detector, until } = pool(['a', 'b']);
+    const actions = [0, 1, 2, 3, 4].flatMap((n) => {
+      const client = clients.charAt(n % clients.length);
+      const requested = { client, pin: '', method: 'GET', target: { path: '/api', canonicalUrl: '/api' } };
+      return detector
+        .record(
+          'a',
+          'gateway-error',
+          0,
+          () => true,
+          () => requested,
+        )
+        .map(({ action }) => action);
+    });
+    // A further `test` would repeat the retest for ever.
+    const next = detector.recordTestFailed('a', isSilent, 0, () => true).map(({ action }) => action);
+    expect([actions, next, until('a', 1) !== null]).toEqual([
+      ['test'],
+      isEjected ? ['eject'] : [],
+      isEjected,
+    ]);
+  },
+);
 
 describe('a pool with a fallback', () => {
   it('may eject its last backend too, unless ejections are off', () => {

@@ -2,9 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { outlierSchema } from '../../../../../core/config/schema/outlier-schema.ts';
 import { outcomeOfStatus } from '../../../../../core/load-balancing/attempts/attempt-outcome.ts';
-import { keysOf, type Requested } from '../../../../../core/load-balancing/health/attempt-log.ts';
 import { OutlierDetector } from '../../../../../core/load-balancing/health/outlier-detector.ts';
-import { covers } from '../../../../../core/load-balancing/health/trial.ts';
 import { seededRandom } from '../../../../../core/random.ts';
 import { hashKey } from '../../../../../core/ring/key-hash.ts';
 
@@ -27,23 +25,6 @@ interface Site {
 
 const slug = (n: number) => `/${String(n).replace(/\d/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}`;
 
-/** As in worker/data-plane/attempts/steer.ts. */
-function steered(
-  detector: OutlierDetector,
-  own: string,
-  usable: string[],
-  requested: Requested,
-  nowMs: number,
-) {
-  const trial = detector.trialOf(own, nowMs);
-  const peers = usable.filter((id) => id !== own);
-  if (!trial || peers.length === 0 || !covers(trial[requested.pin ? 'strict' : 'free'], keysOf(requested)))
-    return { backend: own };
-  const failing = detector.failing();
-  const peer = peers.find((id) => !failing.has(id)) ?? peers[nowMs % peers.length] ?? own;
-  return { backend: detector.isPeersTurn(own) ? peer : own, trialOf: own };
-}
-
 function play(site: Site) {
   const {
     statusOf,
@@ -65,11 +46,10 @@ function play(site: Site) {
       .slice(n % (site.canaryEvery ?? 1) === 0 ? 0 : 1)
       .filter((id) => detector.ejectedUntil(id, n * gapMs) === null);
     const pin = site.hashBy ? { url, client, tenant: client.replace(/ .*/, '') }[site.hashBy] : '';
-    const own = usable[site.hasStandby ? 0 : (pin === '' ? n : hashKey(pin) >>> 0) % usable.length];
-    if (own === undefined) continue;
+    const backend = usable[site.hasStandby ? 0 : (pin === '' ? n : hashKey(pin) >>> 0) % usable.length];
+    if (backend === undefined) continue;
     const target = { path: url.replace(/\?.*/, ''), canonicalUrl: `http://a.test${url}` };
     const requested = { method: 'GET', client, pin, target };
-    const { backend, trialOf } = steered(detector, own, usable, requested, n * gapMs);
     const status = statusOf(backend, url, client, random.next());
     if (status >= 500) failures++;
     if (ejected.size === 0) failuresUntilEjection = failures;
@@ -80,12 +60,10 @@ function play(site: Site) {
         n * gapMs,
         () => true,
         () => requested,
-        false,
-        { trialOf },
       )
       .flatMap((one) =>
         one.action === 'test' && statusOf(backend, '/', 'retest', 1) >= 500
-          ? detector.recordTestFailed(backend, n * gapMs, () => true)
+          ? detector.recordTestFailed(backend, false, n * gapMs, () => true)
           : one,
       );
     for (const one of found)
@@ -112,8 +90,8 @@ describe('a backend that answers 500', () => {
     ['when URLs are hashed', { hashBy: 'url' }],
     ['when clients are sticky', { hashBy: 'client' }],
     ['when only a few clients are sticky', { hashBy: 'client', clientOf: (n) => `client ${n % 15}` }, 25],
-    ['beside an idle standby', { hasStandby: true }, 10],
-    ['beside a standby, with one client', { hasStandby: true, clientOf: () => 'curl' }, 10],
+    ['beside an idle standby', { hasStandby: true }],
+    ['beside a standby, with one client', { hasStandby: true, clientOf: () => 'curl' }],
     ['beside a fallback pool', { backends: 1, hasFallback: true }],
   ])('is ejected after a few failures %s', (_, site, failuresMax = 8) => {
     const { ejected, failuresUntilEjection } = play({ statusOf: firstIsBroken, ...site });

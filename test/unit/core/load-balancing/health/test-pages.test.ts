@@ -1,5 +1,5 @@
 // The page that a retest requests: never one visitor's, and likely to work.
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type Page, TestPages } from '../../../../../core/load-balancing/health/test-pages.ts';
 
 const page = (path: string, host = 'a.test', route = 'site'): Page => ({
@@ -8,20 +8,28 @@ const page = (path: string, host = 'a.test', route = 'site'): Page => ({
   path,
 });
 
-function served(all: readonly Page[], clients = 'xyz', pages = new TestPages()): TestPages {
-  for (const one of all) for (const client of clients) pages.recordServed(one, () => client);
+function served(all: readonly Page[], clients = 'xyz', pages = new TestPages(), status = 200): TestPages {
+  for (const one of all) for (const client of clients) pages.recordVisit(one, status, () => client, 1);
   return pages;
 }
 
-/** The paths of the tests that follow a failure of /thumbs/a, if they get these statuses. */
-const tested = (pages: TestPages, ...statuses: (number | null)[]): string =>
-  statuses
-    .map((status, index) => {
-      const chosen = pages.choose(page('/thumbs/a'));
-      pages.recordTested(chosen, status, 10 + index);
-      return chosen.path;
-    })
-    .join(' ');
+const failed = (path: string, pages = new TestPages()) => served([page(path)], 'xyz', pages, 500);
+
+/** The paths of the tests that a request for `prompt` leads to, if they get these statuses. "?": it has never worked. */
+const testedFor =
+  (purpose: 'forRecovery' | 'forEjection', prompt = '/thumbs/a') =>
+  (pages: TestPages, ...statuses: (number | null)[]): string =>
+    statuses
+      .map((status, index) => {
+        const chosen = pages[purpose](page(prompt));
+        if (chosen === undefined) return 'none';
+        const mark = purpose === 'forEjection' && !chosen.hasWorked ? '?' : '';
+        pages.recordTested(chosen, status, 10 + index);
+        return chosen.path + mark;
+      })
+      .join(' ');
+
+const tested = testedFor('forRecovery');
 
 it.each([
   ['xxxx', '/ / /'],
@@ -31,10 +39,14 @@ it.each([
   expect(tested(served([page('/login/token')], clients), 500, null, 500)).toBe(expected);
 });
 
-it('never tests a URL only because it has failed', () => {
-  const pages = new TestPages();
-  for (const at of [1, 2, 3]) pages.recordFailed(page('/login/token'), at);
-  expect(tested(pages, 500, 500)).toBe('/ /');
+it.each([204, 302, 404, 500])('never tests a URL that has only had the status %i', (status) => {
+  expect(tested(served([page('/login/token')], 'xyz', new TestPages(), status), 500, 500)).toBe('/ /');
+});
+
+it('keeps no long URL', () => {
+  const testedAt = (length: number) =>
+    tested(served([page('/'.padEnd(length - 'a.test'.length, 'x'))]), 500, 500);
+  expect([256, 257].map((length) => testedAt(length) === '/ /')).toEqual([false, true]);
 });
 
 it('stays with a page that works, and avoids files', () => {
@@ -47,8 +59,7 @@ it.each([302, 404])('prefers any real page to a home page with status %i', (stat
 });
 
 it('avoids a page that visitors have seen fail, until it is served again', () => {
-  const pages = served([page('/'), page('/news')]);
-  pages.recordFailed(page('/'), 1);
+  const pages = failed('/', served([page('/'), page('/news')]));
   expect([tested(pages, 200), tested(served([page('/')], 'x', pages), 200)]).toEqual(['/news', '/']);
 });
 
@@ -62,4 +73,47 @@ it.each([
 it('keeps its pages through a flood of unique URLs', () => {
   const flood = Array.from({ length: 1_000 }, (_, n) => page(`/${n}`));
   expect(tested(served(flood, 'x', served([page('/news')])), 500, 500)).toBe('/ /news');
+});
+
+describe('before an ejection', () => {
+  const tested = testedFor('forEjection');
+
+  it.each([500, null])(
+    'tries a home page that has never worked once, and takes its %s for no proof',
+    (status) => {
+      expect(tested(new TestPages(), status, 500)).toBe('/? none');
+      expect(tested(served([page('/news')]), status, 500, 500)).toBe('/? /news /news');
+    },
+  );
+
+  it('does not try a home page that visitors have only seen fail', () => {
+    expect(tested(failed('/'), 500)).toBe('none');
+  });
+
+  it.each([200, 302, 499])(
+    'relies on a home page that one visitor or a test has got with status %i',
+    (status) => {
+      expect(tested(failed('/', served([page('/')], 'x', new TestPages(), status)), 500, 500)).toBe('/ /');
+      expect(tested(new TestPages(), status, 500, 500)).toBe('/? / /');
+    },
+  );
+
+  it.each([
+    ['/', '/', 'none none'],
+    ['/feed', '/feed', '/? /'],
+    ['/products/7', '/products/8', '/? /'],
+    ['/products/7', '/products/all', '/? /products/all'],
+  ])('after a failure of %s, and with the known page %s, tests %s', (prompt, known, expected) => {
+    const pages = served([page(known)]);
+    pages.recordPath('/orders', 303);
+    pages.recordPath('/', 200);
+    expect(testedFor('forEjection', prompt)(pages, 302, 302)).toBe(expected);
+  });
+
+  it('retests a failing home page that has worked, if the site has served nothing else', () => {
+    const pages = served([page('/')]);
+    pages.recordPath('/', 200);
+    pages.recordPath('/wp-login.php', 400);
+    expect(testedFor('forEjection', '/')(pages, 500)).toBe('/');
+  });
 });

@@ -15,14 +15,14 @@ const OUTCOMES = {
   '-': 'gateway-error',
   '!': 'local-error',
 } as const;
-const MEMBER: Member = { address: 'old', isHealthy: true, renewedAt: 0 };
+const MEMBER: Member = { address: 'old', isHealthy: true, rank: 0, renewedAt: 0 };
 
 function pool(ids = 'abc', outlier = {}) {
   const members = new Map([...ids].map((id) => [id, MEMBER]));
   const parameters = outlierSchema.parse(outlier);
   const outliers = new SharedOutliers();
   let n = 0;
-  /** Each step is a backend and its outcomes. Each of those has its own client, URL, isolate and data center. A "-" is a timeout, unless it `isOwnError`. */
+  /** Each step is a backend and its outcomes. Each of those has its own client, URL, isolate and data center. A failure is that of a backend that is down, unless `same` says otherwise. */
   function report(
     steps: string,
     afterMs = 0,
@@ -33,12 +33,11 @@ function pool(ids = 'abc', outlier = {}) {
       for (const sign of signs) {
         const own = {
           path: ++n,
-          endpoint: 1_000 + n,
           request: 2_000 + n,
           client: 3_000 + n,
           dataCenter: `${n}`,
         };
-        const keys = { ...own, pin: null, isOwnError: false, ...same };
+        const keys = { ...own, pin: null, isOwnError: false, isDown: !same.isOwnError, ...same };
         const outcome = OUTCOMES[sign as keyof typeof OUTCOMES];
         outliers.record(
           [{ pool: 'web', backend, outcome, keys, ageMs: 0, ...more }],
@@ -168,27 +167,19 @@ describe('an ejection', () => {
     expect(report('a+', 31_000)).toBe('');
   });
 
+  it.each([true, false])("for errors that may be a page's needs 32 in a row (own: %s)", (isOwnError) => {
+    const { report } = pool();
+    const ofPage = { isOwnError, isDown: false };
+    expect([report(`a${'-'.repeat(31)}`, 0, ofPage), report('a-', 0, ofPage)]).toEqual(['', 'a']);
+  });
+
   it.each([
-    ['b+', 'a'],
-    ['b-', ''],
-  ])('for error statuses follows from a trial in which the peer has %s: "%s"', (ofPeer, ejected) => {
-    const { outliers, report, suspects } = pool();
-    const trials = () => outliers.trials(outlierSchema.parse({}), NOW).map(([backend]) => backend);
-    const status = { isOwnError: true };
-    expect([report('a--', 0, status), trials(), report('a-----', 0, status), trials()]).toEqual([
-      '',
-      [],
-      '',
-      ['a'],
-    ]);
-    expect(report(`a- ${ofPeer} `.repeat(6).trim(), 0, { ...status, trialOf: 'a' })).toBe(ejected);
-    // Its errors in the trial do not make the peer a suspect.
-    expect([trials(), suspects()]).toEqual([[], 'a']);
-    // The errors that started the trial count too.
-    const trial = { requests: 4, failed: 4, peerRequests: 4, peerFailed: 0 };
-    expect(outliers.ejections()).toMatchObject(
-      ejected ? [['a', { rule: 'consecutive-gateway-errors', trial }]] : [],
-    );
+    [0, 'a'],
+    [1, ''],
+  ])('follows from the comparison with a peer of rank %i: "%s"', (rank, ejected) => {
+    const { members, report } = pool('ab');
+    members.set('b', { ...MEMBER, rank });
+    expect(report('a- b+ '.repeat(7).trim(), 0, { isDown: false })).toBe(ejected);
   });
 
   it('for refused connections comes after ten seconds', () => {

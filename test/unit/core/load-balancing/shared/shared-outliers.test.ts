@@ -39,7 +39,7 @@ function play(site: Site, seed = 1) {
   const ids = [...(site.backends ?? 'abc')];
   const random = seededRandom(seed);
   const below = (limit: number) => Math.floor(random.next() * limit);
-  const members = new Map(ids.map((id) => [id, { address: id, isHealthy: true, renewedAt: 0 }]));
+  const members = new Map(ids.map((id) => [id, { address: id, isHealthy: true, rank: 0, renewedAt: 0 }]));
   const parameters = outlierSchema.parse(site.outlier ?? {});
   const outliers = new SharedOutliers();
   const seen = { failed: 0, extraPolls: 0, ejected: new Set<string>(), out: [] as string[], outliers };
@@ -73,13 +73,11 @@ function play(site: Site, seed = 1) {
     if (outcome !== 'success') seen.failed++;
     const keys = {
       path: site.hasOneEndpoint ? 0 : url,
-      section: site.hasOneEndpoint ? 0 : url,
-      endpoint: site.hasOneEndpoint ? -1 : 1_000 + url,
       request: 2_000 + url,
       client,
       pin: null,
-      isSafe: true,
       isOwnError: outcome === 'server-error',
+      isDown: outcome === 'local-error',
       dataCenter,
     };
     const isUrgent = outbox.addAttempt({ version: 1, pool: 'web', backend }, outcome, () => keys, nowMs);
@@ -118,13 +116,8 @@ describe.each([1, 5])('with isolates that serve %i requests', (isolateRequests) 
     ['one of 26', { backends: 'abcdefghijklmnopqrstuvwxyz', fails: isA, requests: 600 }, 'a'],
     ['one that fails every other request', { fails: (visit) => isA(visit) && visit.chance < 0.5 }, 'a'],
     [
-      'a primary with one endpoint that times out',
-      { fails: isA, shape: () => ({ backend: 'a' }), hasOneEndpoint: true, as: 'gateway-error' },
-      'a',
-    ],
-    [
       'a primary that hangs',
-      { fails: isA, shape: () => ({ backend: 'a' }), as: 'gateway-error', requests: 15 },
+      { fails: isA, shape: () => ({ backend: 'a' }), as: 'gateway-error', requests: 40 },
       'a',
     ],
     ['a primary beside an idle standby', { fails: isA, shape: () => ({ backend: 'a' }) }, 'a'],
@@ -166,6 +159,14 @@ describe.each([1, 5])('with isolates that serve %i requests', (isolateRequests) 
     [
       'for a pause of a primary',
       { fails: ({ second }) => second < 5, shape: () => ({ backend: 'a' }), as: 'stalled', gapMs: 50 },
+    ],
+    [
+      'for the timeouts of a primary at one endpoint',
+      { fails: isA, shape: () => ({ backend: 'a' }), hasOneEndpoint: true, as: 'gateway-error' },
+    ],
+    [
+      'for the timeouts of a primary with four clients',
+      { fails: isA, shape: ({ client }) => ({ backend: 'a', client: client % 4 }), as: 'gateway-error' },
     ],
     ['in a total outage', { fails: () => true, as: 'gateway-error' }],
     ['if all fail a third of their requests', { fails: ({ chance }) => chance < 0.33 }],
