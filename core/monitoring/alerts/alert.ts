@@ -49,6 +49,7 @@ export function alertOf(message: Message, minSeverity: Alert['severity']): Omit<
   const parts = [
     kind !== 'update' && !isSame(name, leader) && name.what,
     describe(added),
+    added.find(({ advice }) => advice)?.advice,
     resolved.length > 0 && `${kind === 'update' ? 'resolved: ' : ''}${describe(resolved)}`,
     remaining.length > 0 &&
       `still open: ${listed(subjectsOf(remaining), kind === 'ended' ? Infinity : SENTENCES_MAX)}`,

@@ -207,7 +207,7 @@ function continued(known: ProblemRecord, finding: Finding, isEvent: boolean): Pr
   const isNews = !isEvent && (lastAt > known.lastAt || failed !== known.failed);
   return {
     ...known,
-    ...(isNews && { what: finding.what, pools: finding.pools, cause: finding.cause }),
+    ...(isNews && { what: finding.what, pools: finding.pools, cause: finding.cause, advice: finding.advice }),
     ...(hasReturned && { returns: known.returns + 1, turnSince: finding.since }),
     times: known.times + Number(isEvent || hasReturned),
     lastAt,

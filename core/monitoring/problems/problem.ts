@@ -26,6 +26,8 @@ export interface Finding extends Named {
   readonly pools?: readonly string[] | undefined;
   /** The event that explains most of the failures. Its type and subject name the alert. */
   readonly cause?: Named | undefined;
+  /** What the operator has to decide, for the alert. Starts in lower case. */
+  readonly advice?: string | undefined;
 }
 
 export interface ProblemRecord extends Finding {

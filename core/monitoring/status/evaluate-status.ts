@@ -21,6 +21,7 @@ import { checkJob, checkShards } from './check-shards.ts';
 import { checkTraffic, fiveMinutesOf } from './check-traffic.ts';
 import { Commands } from './commands.ts';
 import { graceAdvice } from './grace-advice.ts';
+import { withPrimaryAdvice } from './primary-advice.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 import { withRecord } from './with-record.ts';
 
@@ -79,7 +80,7 @@ export function runChecks(collected: StatusInputs, control: string) {
     ...checkBackupLosses(inputs, commands),
     ...checkBackup(inputs),
     ...checkOverload(inputs, commands),
-    ...trafficProblems,
+    ...trafficProblems.map((problem) => withPrimaryAdvice(problem, inputs)),
     ...checkAlerts(inputs),
     ...checkAdmission(inputs),
   ].map((problem) => (isFuture(problem.since ?? 0, inputs.nowMs) ? { ...problem, since: null } : problem));

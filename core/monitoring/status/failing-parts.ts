@@ -35,7 +35,7 @@ export const routedPools = (inputs: StatusInputs): string[] => [
   ...new Set(routesOf(inputs).flatMap(poolsOfRoute)),
 ];
 
-const routeIdsOf = (pool: string, inputs: StatusInputs): string[] =>
+export const routeIdsOf = (pool: string, inputs: StatusInputs): string[] =>
   routesOf(inputs).flatMap((route) => (poolsOfRoute(route).includes(pool) ? route.id : []));
 
 /** No request will show the recovery of a route that was removed, or of a pool that is out of use. */
