@@ -66,3 +66,15 @@ it.each([
   expect(await visit('/orders', 'POST')).toBe(hasWorked ? 200 : 500);
   expect(standby.ledger.entries()).toHaveLength(Number(hasWorked));
 });
+
+it('pins no visitor to the standby that has served a retry, but does once the primary is out', async () => {
+  await withStandby('pinned', { affinity: { type: 'cookie' } });
+  primary.script({ on: '/crash', fault: 'reset' });
+  const pinAt = async (path: string) => {
+    const { status, headers } = await requestEdge(product.url, 'a.test', { path });
+    return [status, standby.ledger.entries({ on: path }).length, headers['set-cookie'] !== undefined];
+  };
+  expect(await pinAt('/crash')).toEqual([200, 1, false]);
+  await product.api.setBackend('pinned', 'a', 'disable', { wait: true });
+  expect(await pinAt('/page')).toEqual([200, 1, true]);
+});
