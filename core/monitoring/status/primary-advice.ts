@@ -10,7 +10,7 @@ import { sentence } from '../../support/text/sentences.ts';
 import { FAILING_SHOWN, subjectOf, urlRuns } from '../problems/failing-urls.ts';
 import { ATTEMPTS_INTERVAL_MS } from '../problems/failure-runs.ts';
 import { isOfRequests } from '../problems/problem.ts';
-import { routeIdsOf } from './failing-parts.ts';
+import { routedPools, routeIdsOf } from './failing-parts.ts';
 import type { Problem, StatusInputs } from './status-inputs.ts';
 
 const RECIPE = 'docs/load-balancing.md#an-api-with-one-url-or-one-caller';
@@ -24,6 +24,9 @@ export function withPrimaryAdvice(problem: Problem, inputs: StatusInputs): Probl
   const { kind = '', severity, since, record, todo } = problem;
   const [name, ...others] = record?.pools ?? [];
   if (!isOfRequests(kind) || severity !== 'error' || name === undefined || others.length > 0) return problem;
+  // The site's problem sums up several pools, and each has its own.
+  if (kind === 'high-error-ratio' && problem.subject === 'traffic' && routedPools(inputs).length > 1)
+    return problem;
   const advice = adviceFor(name, Math.max(since ?? 0, (record?.lastAt ?? 0) - WINDOW_MS), inputs);
   if (advice === null) return problem;
   return { ...problem, todo: `${sentence(advice)}. ${todo}`, record: { ...record, advice } };
@@ -32,23 +35,23 @@ export function withPrimaryAdvice(problem: Problem, inputs: StatusInputs): Probl
 function adviceFor(name: string, fromMs: number, inputs: StatusInputs): string | null {
   if (inputs.pools.type === 'silent') return null;
   const { config, pools } = inputs.pools.value;
-  const [pool, seen] = [getOwn(config.pools, name), getOwn(pools, name)?.backends ?? {}];
-  const isUsable = (id: string) => USABLE.includes(getOwn(seen, id)?.availability?.state);
-  const failing = mostFailing(name, fromMs, inputs).filter(isUsable);
+  const usableIn = (pool = '') =>
+    Object.entries(getOwn(pools, pool)?.backends ?? {}).flatMap(([id, { availability }]) =>
+      USABLE.includes(availability?.state) ? id : [],
+    );
+  const [pool, usable] = [getOwn(config.pools, name), usableIn(name)];
+  const failing = mostFailing(name, fromMs, inputs).filter((id) => usable.includes(id));
   if (pool === undefined || failing.length === 0) return null;
   const ranks = ranksOf(pool.backends, pool.strategy.type);
-  const standby = pool.backends.find(
-    ({ id }) => isUsable(id) && failing.every((one) => standsInFor(id, one, ranks)),
-  );
-  const successor = standby
-    ? `standby ${standby.id}`
-    : pool.fallbackPool && `fallback pool ${pool.fallbackPool}`;
-  if (successor === undefined) return null;
+  const standby = usable.find((id) => failing.every((one) => standsInFor(id, one, ranks)));
+  if (standby === undefined && usableIn(pool.fallbackPool).length === 0) return null;
+  const successor = standby ? `standby ${name}/${standby}` : `fallback pool ${pool.fallbackPool}`;
   const [subjects, urls] = [failing.map((id) => `${name}/${id}`), failingUrls(name, fromMs, inputs)];
   const where = urls.length > 0 ? `, although requests for ${listed(urls, FAILING_SHOWN)} fail there` : '';
+  const commands = listed(subjects.map((subject) => `\`roundel disable ${subject}\``));
   return (
-    `the traffic stays on ${listed(subjects)}${where}. If the ${successor} would do better, disable the backend ` +
-    `(\`roundel disable ${subjects[0]}\`), give it a deeper \`health.path\`, or turn on the \`circuitBreaker\` as in ${RECIPE}`
+    `the traffic stays on ${listed(subjects)}${where}. If the ${successor} would do better, run ${commands}, ` +
+    `give the pool a deeper \`health.path\`, or follow the recipe for a \`circuitBreaker\` in ${RECIPE}`
   );
 }
 

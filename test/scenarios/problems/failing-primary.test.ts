@@ -6,7 +6,7 @@ import type { Status } from '../../../core/control-plane/api/status.ts';
 import { Build } from '../failover/build.ts';
 import { wordOf } from '../harm/generate/audience.ts';
 import type { Visit } from '../harm/model/site.ts';
-import { A, B, failing, faultsOf, type Story, siteOf, span, statusAt } from './sites.ts';
+import { A, B, failing, faultsOf, ROUTES, type Story, siteOf, span, statusAt } from './sites.ts';
 
 type Pool = NonNullable<ConfigDocument['pools']>[string];
 
@@ -43,6 +43,7 @@ async function play(
   const [status] = owner.replies as Status[];
   return {
     alerts: owner.alerts,
+    problems: status?.problems ?? [],
     todos: status?.problems.map(({ todo }) => todo).join('\n'),
     moved: answers.filter((answer) => answer?.server === B).length,
   };
@@ -87,7 +88,7 @@ it.each<[string, Record<string, Pool>, successor: string]>([
   [
     'by order',
     { web: { backends: [PRIMARY, OTHER], strategy: { type: 'first-available' } } },
-    'standby b.test',
+    'standby web/b.test',
   ],
   [
     'in a fallback pool',
@@ -109,6 +110,11 @@ it.each<[string, Record<string, Pool>, Partial<Story>?]>([
     { faults: [...faultsOf(500, FAULT, [A]), ...faultsOf('killed', span(0, 200), [B])] },
   ],
   [
+    'its fallback pool is down',
+    { web: { backends: [PRIMARY], fallbackPool: 'spare' }, spare: { backends: [OTHER], health } },
+    { faults: [...faultsOf(500, FAULT, [A]), ...faultsOf('killed', span(0, 200), [B])] },
+  ],
+  [
     'both backends are in use, and fail alike',
     { web: { backends: [PRIMARY, OTHER] } },
     { faults: faultsOf(500, FAULT) },
@@ -117,6 +123,22 @@ it.each<[string, Record<string, Pool>, Partial<Story>?]>([
   const { alerts, todos } = await play(threeQuarters, pools, more);
   expect(alerts.map(({ what }) => what).join()).toContain('requests failed');
   expect([todos, ...alerts.map(({ what }) => what)].join()).not.toContain('roundel disable');
+});
+
+it('has a command for each primary, since the standby needs all of them out', async () => {
+  const backends = [PRIMARY, OTHER, { id: 'spare', url: PRIMARY.url, priority: 1 }];
+  const faults = faultsOf(500, FAULT).map((fault) => ({ ...fault, prefix: '/api' }));
+  const [first] = (await play(threeQuarters, { web: { backends } }, { faults })).alerts;
+  expect(first?.what.match(/(?<=roundel disable )[^`]+/g)?.sort()).toEqual(['web/a.test', 'web/b.test']);
+});
+
+it("on a site with several pools, advises in the pool's problem and not in the site's", async () => {
+  const routes = [{ id: 'other', match: { paths: ['/other'] }, pool: 'other' }, ...ROUTES];
+  const config = { pools: { ...WITH_STANDBY, other: { backends: [OTHER] } }, routes };
+  const { problems } = await play(threeQuarters, {}, { config });
+  const advised = problems.map(({ kind, subject, todo }) => [kind, subject, REMEDIES.test(todo)]);
+  expect(advised).toContainEqual(['high-error-ratio', 'traffic', false]);
+  expect(advised).toContainEqual(['pool-failing', 'web', true]);
 });
 
 it('does not advise a failover for a broken feed that is worth only a warning', async () => {
