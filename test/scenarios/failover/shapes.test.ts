@@ -61,11 +61,8 @@ describe.each(['folders', 'api'] as const)(
 it('a primary whose errors take a second hands over to the fallback pool, though it has a backlog', async () => {
   const site = shaped('last-500', 'fallback+probes', 'one', {});
   const faults = (site.faults ?? []).map((fault) => ({ ...fault, holdMs: 1_000 }));
-  const visits = site.visits.map((one, i) =>
-    i === 20 ? { ...one, method: 'GET' as const, target: '/' } : one,
-  );
-  // Eight errors, and the 20 requests that arrive during the last of them and the retest of "/".
-  expect((await costsAt({ ...site, faults, visits })).failed).toBeLessThanOrEqual(30);
+  // Eight errors, and the 30 requests that arrive during the last of them and the two requests of the retest.
+  expect((await costsAt({ ...site, faults })).failed).toBeLessThanOrEqual(40);
 });
 
 it('a backend whose "/" alone works stays ejected, though one URL fails on its peer too', async () => {

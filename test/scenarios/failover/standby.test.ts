@@ -84,6 +84,28 @@ describe.each(Object.entries(STANDBYS))('with a standby by %s', (_, pools) => {
     expect(await play(pools, { ...incident, during: () => ({ target: '/search' }) })).toEqual(EJECTED);
   });
 
+  it.each([
+    [['/api/a', '/api/b', '/working'], KEPT],
+    [['/api/a', '/api/b', '/api/c', '/api/d'], EJECTED],
+  ])('after a deploy has broken /api and "/", the known pages %j decide', async (known, expected) => {
+    const visit = (target = '') => (target === '/' ? failing('/', span(10, 100)) : { target });
+    const faults = DOWN.map((fault) => ({ ...fault, prefix: '/api' }));
+    const before = (i: number) => visit([...known, '/'][i % (known.length + 1)]);
+    const during = (i: number) => visit(i % 2 ? '/' : '/api/a');
+    expect(await play(pools, { before, during, faults })).toEqual(expected);
+  });
+
+  it('a site whose pages differ only in their query is more than its home page', async () => {
+    const before = (i: number) => (i % 2 ? { target: `/?p=${i}` } : failing('/', span(10, 100)));
+    expect(await play(pools, { before, during: () => failing('/', span(10, 100)) })).toEqual(KEPT);
+  });
+
+  it("without probes, several clients' timeouts eject a frozen primary that has served no page", async () => {
+    const frozen = { during: () => ORDER, pool: { timeouts: { attemptMs: 2_000 } }, rate: 1 };
+    const faults = [{ server: A, effect: 200, workMs: 100_000, ...span(10, 100) }];
+    expect(await play(pools, { ...frozen, faults })).toEqual(EJECTED);
+  });
+
   it('a site that has nothing but "/" fails over when that fails', async () => {
     const home = () => ({ target: '/' });
     expect(await play(pools, { before: home, during: home, faults: DOWN })).toEqual(EJECTED);

@@ -15,21 +15,16 @@ function served(all: readonly Page[], clients = 'xyz', pages = new TestPages(), 
 
 const failed = (path: string, pages = new TestPages()) => served([page(path)], 'xyz', pages, 500);
 
-/** The paths of the tests that a request for `prompt` leads to, if they get these statuses. "?": it has never worked. */
-const testedFor =
-  (purpose: 'forRecovery' | 'forEjection', prompt = '/thumbs/a') =>
-  (pages: TestPages, ...statuses: (number | null)[]): string =>
-    statuses
-      .map((status, index) => {
-        const chosen = pages[purpose](page(prompt));
-        if (chosen === undefined) return 'none';
-        const mark = purpose === 'forEjection' && !chosen.hasWorked ? '?' : '';
+/** The pages of the tests for a recovery, if they get these statuses. */
+const tested = (pages: TestPages, ...statuses: (number | null)[]): string =>
+  statuses
+    .flatMap((status, index) =>
+      pages.choose(page('/thumbs/a'), false).map((chosen) => {
         pages.recordTested(chosen, status, 10 + index);
-        return chosen.path + mark;
-      })
-      .join(' ');
-
-const tested = testedFor('forRecovery');
+        return chosen.path;
+      }),
+    )
+    .join(' ');
 
 it.each([
   ['xxxx', '/ / /'],
@@ -76,44 +71,59 @@ it('keeps its pages through a flood of unique URLs', () => {
 });
 
 describe('before an ejection', () => {
-  const tested = testedFor('forEjection');
+  /** "?" marks a page that has never worked. */
+  const chosen = (pages: TestPages, prompt = '/thumbs/a') =>
+    pages.choose(page(prompt), true).map(({ path, hasWorked }) => (hasWorked ? path : `${path}?`));
 
-  it.each([500, null])(
-    'tries a home page that has never worked once, and takes its %s for no proof',
-    (status) => {
-      expect(tested(new TestPages(), status, 500)).toBe('/? none');
-      expect(tested(served([page('/news')]), status, 500, 500)).toBe('/? /news /news');
-    },
-  );
+  it('takes two pages, and last those that have failed', () => {
+    const pages = served(['/', '/a', '/bb', '/ccc'].map((path) => page(path)));
+    expect([chosen(pages), chosen(failed('/a', pages))]).toEqual([
+      ['/', '/a'],
+      ['/', '/bb'],
+    ]);
+  });
 
-  it('does not try a home page that visitors have only seen fail', () => {
-    expect(tested(failed('/'), 500)).toBe('none');
+  it('takes files only if there is no page', () => {
+    const pages = served([page('/a.css')]);
+    expect(chosen(pages)).toEqual(['/?']);
+    pages.recordTested(page('/'), 300, 1);
+    expect(chosen(pages)).toEqual(['/', '/a.css']);
+    expect(chosen(served([page('/news')], 'xyz', pages))).toEqual(['/news']);
+  });
+
+  it.each([500, null])('takes a home page for unproven that has only had the status %s', (status) => {
+    const pages = failed('/');
+    pages.recordTested(page('/'), status, 2);
+    expect(chosen(pages)).toEqual(['/?']);
   });
 
   it.each([200, 302, 499])(
     'relies on a home page that one visitor or a test has got with status %i',
     (status) => {
-      expect(tested(failed('/', served([page('/')], 'x', new TestPages(), status)), 500, 500)).toBe('/ /');
-      expect(tested(new TestPages(), status, 500, 500)).toBe('/? / /');
+      expect(chosen(failed('/', served([page('/')], 'x', new TestPages(), status)))).toEqual(['/']);
+      const pages = failed('/');
+      pages.recordTested(page('/'), status, 2);
+      expect(chosen(pages)).toEqual(['/']);
     },
   );
 
   it.each([
-    ['/', '/', 'none none'],
-    ['/feed', '/feed', '/? /'],
-    ['/products/7', '/products/8', '/? /'],
-    ['/products/7', '/products/all', '/? /products/all'],
-  ])('after a failure of %s, and with the known page %s, tests %s', (prompt, known, expected) => {
+    ['/', '/', []],
+    ['/feed', '/feed', ['/?']],
+    ['/products/7', '/products/8', ['/?']],
+    ['/products/7', '/products/all', ['/?', '/products/all']],
+  ])('after a failure of %s, and with the known page %s, takes %j', (prompt, known, expected) => {
     const pages = served([page(known)]);
-    pages.recordPath('/orders', 303);
-    pages.recordPath('/', 200);
-    expect(testedFor('forEjection', prompt)(pages, 302, 302)).toBe(expected);
+    pages.recordTarget('/?p=1', 399);
+    pages.recordTarget('/', 200);
+    expect(chosen(pages, prompt)).toEqual(expected);
+    expect(pages.choose(page(prompt), false)).toHaveLength(1);
   });
 
   it('retests a failing home page that has worked, if the site has served nothing else', () => {
     const pages = served([page('/')]);
-    pages.recordPath('/', 200);
-    pages.recordPath('/wp-login.php', 400);
-    expect(testedFor('forEjection', '/')(pages, 500)).toBe('/');
+    pages.recordTarget('/', 200);
+    pages.recordTarget('/wp-login.php', 400);
+    expect(chosen(pages, '/')).toEqual(['/']);
   });
 });
