@@ -359,6 +359,7 @@ describe.each<[string, Pool]>([
         { backends: backends(a, b), fallbackPool: second(), ...more },
         { backends: backends(sorry) },
       );
+      await visit({ path: '/' });
       for (const origin of [a, b]) breakPages(origin, status);
       await untilServedBy('sorry', { headers: { cookie: 'session=1', authorization: 'Basic eDp5' } });
       const [pages, retests] = [received(a), received(a, '/')];
@@ -400,12 +401,12 @@ describe.each<[string, Pool]>([
   it('takes the visitors of an API without a home page whose endpoints all fail', async () => {
     const [a, , sorry] = await apps();
     await serve({ backends: backends(a), fallbackPool: second(), ...more }, { backends: backends(sorry) });
-    await inTurn(5);
+    await inTurn(3, { path: '/p/common' });
     answer(a, 503);
     a.script({ on: '/', answer: '404' });
     await untilServedBy('sorry');
-    const [retests, results] = [received(a, '/'), new Set()];
-    await waitUntil(async () => results.add(await visit()) && received(a, '/') > retests + 1);
+    const [retests, results] = [received(a, '/p/common'), new Set()];
+    await waitUntil(async () => results.add(await visit()) && received(a, '/p/common') > retests + 1);
     expect(results).toEqual(new Set(['sorry']));
   });
 
@@ -471,20 +472,21 @@ describe('beside an alternative', () => {
   it('a primary that answers 500 gives way to its standby', async () => {
     const [a, b] = await apps();
     await serve({ backends: [...backends(a), { id: 'b', url: b.url, priority: 1 }], health });
+    await visit({ path: '/' });
     breakPages(a, 500);
-    const results = await inTurn(20);
-    expect(results.filter((result) => result === 500).length).toBeLessThanOrEqual(10);
-    expect([await ejected(), await inTurn(3)]).toEqual([['a'], [...'bbb']]);
+    expect(await inTurn(8)).toEqual(Array(8).fill(500));
+    await waitUntil(async () => (await ejected()).includes('a'));
+    expect(await inTurn(3)).toEqual([...'bbb']);
   });
 
   it.each<[string, Pool]>([
     ['session', { affinity: { type: 'cookie' } }],
     ['hash key', { strategy: { type: 'consistent-hash', key: ['header:X-Tenant'] } }],
-  ])('the failures of one %s eject nothing, and those of three do', async (_, more) => {
+  ])('the failures of one %s eject nothing, and those of five do', async (_, more) => {
     const [a, b] = await apps();
     await serve({ backends: backends(a, b), health, ...more });
     const users: EdgeRequest[] = [];
-    for (let n = 0; users.length < 3; n++) {
+    for (let n = 0; users.length < 5; n++) {
       const headers = { 'user-agent': `user${n}`, 'x-tenant': `t${n}` };
       const response = await request({ headers });
       const cookie = response.headers['set-cookie']?.[0]?.split(';')[0] ?? '';
