@@ -54,7 +54,8 @@ const purging = (
       });
       return reached.length === 0;
     };
-    await store(site, '/blog/1', `${CACHEABLE}\nxkey: post-1`);
+    // The rows run at the same time in one edge, so only the row that purges a tag may use that tag.
+    await store(site, '/blog/1', `${CACHEABLE}\nxkey: ${purge.headers?.['xkey-purge'] ?? 'post-2'}`);
     await store(site, '/shop/1', `${CACHEABLE}\nxkey: item-1`);
     expect(await site.statuses({ ...purge, from: '192.0.2.1' })).toEqual([site.edge ? 401 : 405]);
     expect(await isStored('/blog/1')).toBe(true);
