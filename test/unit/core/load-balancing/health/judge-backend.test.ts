@@ -195,6 +195,19 @@ it.each<Row>([
     ALONE,
     { failureRatio: 0 },
   ],
+  [
+    'nothing else is left, and five clients fail',
+    `${times(4, 'aV-')}aW- aX- aY- aZ-`,
+    'keep-last consecutive-errors-no-peer',
+    { peers: new Set() },
+  ],
+  [
+    'the failure ratio is off, and it has reached another threshold',
+    times(5, 'a*-'),
+    'test consecutive-gateway-errors',
+    { ...ALONE, counts: { ...NO_COUNTS, errors: 5, gatewayErrors: 5 } },
+    { failureRatio: 0 },
+  ],
   ['nothing else is left, and one client fails', times(8, 'aX-'), 'none', { peers: new Set() }],
   [
     'nothing else is left, and it is down',

@@ -83,6 +83,12 @@ describe('before an ejection', () => {
     ]);
   });
 
+  it("does not take a visitor's 404 for a failure, or a tested page that it has forgotten for a known one", () => {
+    const pages = served([page('/')], 'x', served([page('/'), page('/a')]), 404);
+    pages.recordTested(page('/b'), 200, 2);
+    expect(chosen(pages)).toEqual(['/', '/a']);
+  });
+
   it('takes files only if there is no page', () => {
     const pages = served([page('/a.css')]);
     expect(chosen(pages)).toEqual(['/?']);
