@@ -48,6 +48,8 @@ const SHORTFALLS: Rows = [
   [/^long-freeze plain @brief/, { failed: 125, slow: 200 }],
   [/^long-freeze timeout-30s @brief/, { failed: 125, slow: 135 }],
   [/^all-404 probes @brief/, { failed: 26 }],
+  // A retest that fails asks for a second page.
+  [/^rolling-503 plain @one/, { extra: 5 }],
   // A shared ejection outlasts its backend's deploy, until the other backend is judged too.
   [/^rolling-503 plain @many/, { failed: 42 }],
   [/^rolling-503 plain @brief/, { failed: 33 }],
