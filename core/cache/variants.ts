@@ -1,10 +1,9 @@
 // Decides by which request headers a response is stored (RFC 9111 §4.1), and which clients its content coding serves.
 // Clients spell Accept-Encoding in many ways that lead to the same bytes, so the coding counts and not the spelling.
 import { isAcceptable } from '../http/accept-encoding.ts';
-import { matchesSelecting, type SelectingFields, selectingFields, varyNames } from '../http/caching/vary.ts';
+import { type SelectingFields, selectingFields, varyNames } from '../http/caching/vary.ts';
 import { type Fields, fieldValue } from '../http/fields.ts';
 import type { CachePolicy } from './policy.ts';
-import type { StoredResponse } from './stored-response.ts';
 
 export const ACCEPT_ENCODING = 'accept-encoding';
 
@@ -61,18 +60,11 @@ export function servesCoding(stored: Coded, fetchedFor: string | null, request: 
 
 /**
  * The headers with which a client fetches more of a stored body. A response serves clients with other preferences than
- * those that selected it, and for theirs the origin would send another coding or language. O(fields).
+ * those that selected it, and for theirs the origin would send another coding. O(fields).
  */
-export function fieldsToSelect({ fields, vary, fetcher }: StoredResponse, request: Fields): Fields {
-  const language = vary.filter(([name]) => name === 'accept-language');
-  // The stored value is sorted, but origins break ties by order.
-  const original = [fetcher?.fields ?? [], request].find((sent) => matchesSelecting(language, sent));
-  const values = new Map(
-    language.map(([name, value]) => [name, original ? fieldValue(original, name) : value]),
-  );
-  values.set(ACCEPT_ENCODING, fieldValue(fields, 'content-encoding') ?? 'identity');
-  const selecting = [...values].flatMap(([name, value]) => (value ? [[name, value] as const] : []));
-  return [...request.filter(([name]) => !values.has(name)), ...selecting];
+export function fieldsToSelect({ fields }: Coded, request: Fields): Fields {
+  const coding = fieldValue(fields, 'content-encoding') || 'identity';
+  return [...request.filter(([name]) => name !== ACCEPT_ENCODING), [ACCEPT_ENCODING, coding]];
 }
 
 /** From the worst. Brotli, Zstandard and any other rank above them. */

@@ -1,13 +1,12 @@
 // Selects the stored response of a URL that matches a request (RFC 9111 §4.1).
 
-import { bestLanguage } from '../../http/accept-language.ts';
 import {
   haveSameNames,
   isSameSelection,
   matchesSelecting,
   type SelectingFields,
 } from '../../http/caching/vary.ts';
-import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
+import type { Fields } from '../../http/fields.ts';
 import { haveSameSource } from '../route-scope.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING, isBetterCoded, servesCoding } from '../variants.ts';
@@ -44,20 +43,18 @@ export function selectStored(
 
 /**
  * RFC 9111 §4.1: a cache may normalize selecting headers "in a way that is known to have identical semantics". So
- * Accept-Encoding matches if the client accepts the response's coding, and Accept-Language if it prefers the language
- * that the response states.
+ * Accept-Encoding matches if the client accepts the response's coding.
  */
 function matchesRequest(stored: StoredResponse, fields: Fields): boolean {
   const { vary } = stored;
   if (matchesSelecting(vary, fields)) return true;
-  const unmatched = vary.filter(([name, value]) => {
-    if (name === ACCEPT_ENCODING) return !servesCoding(stored, value, fields);
-    return name !== 'accept-language' || !isPreferredLanguage(stored, fields);
-  });
+  const unmatched = vary.filter(
+    ([name, value]) => name !== ACCEPT_ENCODING || !servesCoding(stored, value, fields),
+  );
   return unmatched.length < vary.length && matchesSelecting(unmatched, fields);
 }
 
-/** If all variants of a route and pool depend on the same fields, only a coding or a language lets two match one request. */
+/** If all variants of a route and pool depend on the same fields, only a coding lets two match one request. */
 export function varyOnSameFields(one: StoredResponse, other: StoredResponse): boolean {
   if (!haveSameSource(one, other)) return true;
   return haveSameNames(one.vary, other.vary) && haveSameNames(one.keyParts, other.keyParts);
@@ -71,18 +68,11 @@ export function mayMatchSameRequest(a: StoredResponse, b: StoredResponse): boole
       { ...a, vary: [[name, ofA] as const] },
       { ...b, vary: [[name, ofB] as const] },
     ];
-    const matchesBoth = (value: string | null = null) =>
+    const matchesBoth = (value: string | null) =>
       both.every((stored) => matchesRequest(stored, value === null ? [] : [[name, value]]));
-    return ofA === ofB || [ofA, ofB, '*', fieldValue(a.fields, 'content-language')].some(matchesBoth);
+    return ofA === ofB || [ofA, ofB, '*'].some(matchesBoth);
   };
   return isSameSelection(a.keyParts, b.keyParts) && a.vary.every(overlapsIn);
-}
-
-function isPreferredLanguage({ fields: of }: StoredResponse, fields: Fields): boolean {
-  const language = fieldLines(of, 'content-language');
-  if (language.length !== 1) return false;
-  const wanted = bestLanguage(fieldValue(fields, 'accept-language') ?? '');
-  return wanted !== null && wanted === language[0]?.toLowerCase();
 }
 
 /**

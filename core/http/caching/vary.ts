@@ -33,29 +33,28 @@ function lineFinder(fields: Fields, searches: number): (name: string) => readonl
   return (name) => lines.get(name) ?? [];
 }
 
-/** RFC 9110 §12.5.3, §12.5.4: lists of preferences, whose order, case and inner spaces have no meaning. */
-const PREFERENCES = new Set(['accept-encoding', 'accept-language']);
-
 /**
  * RFC 9111 §4.1: joins the lines and removes white space around commas, except inside quotes. "normalizing … in a way
- * that is known to have identical semantics": for unknown headers, order and case may matter.
+ * that is known to have identical semantics": order and case count in every header but Accept-Encoding. Origins choose
+ * the first of several languages, for example.
  */
 export function selectingValue(name: string, lines: readonly string[]): string | null {
   if (lines.length === 0) return null;
   const text = lines.join(',');
-  if (!PREFERENCES.has(name)) return splitOutsideQuotes(text, ',').join(',');
-  let last = lastPreference.get(name);
-  if (last?.text !== text) {
-    last = { text, normalized: normalizedPreference(text) };
-    lastPreference.set(name, last);
+  if (name === 'accept-encoding') {
+    if (lastCodings.text !== text) lastCodings = { text, normalized: normalizedCodings(text) };
+    return lastCodings.normalized;
   }
-  return last.normalized;
+  // Releases up to 0.9.0 stored languages sorted, and without spaces. The space keeps such a list from matching a
+  // client that sends the languages in that order.
+  return splitOutsideQuotes(text, ',').join(name === 'accept-language' ? ', ' : ',');
 }
 
 /** Nearly all browsers send the same list, and every hit compares it. */
-const lastPreference = new Map<string, { readonly text: string; readonly normalized: string }>();
+let lastCodings = { text: '', normalized: '' };
 
-function normalizedPreference(text: string): string {
+/** RFC 9110 §12.5.3: order, case and inner spaces have no meaning. */
+function normalizedCodings(text: string): string {
   return splitOutsideQuotes(text, ',')
     .map((member) => member.toLowerCase().replace(/[ \t]+/g, ''))
     .filter((member) => member !== '')

@@ -241,12 +241,12 @@ export const VARIANTS: readonly ConformanceCase[] = [
   ),
   twoRequests(
     'vary-language-order',
-    'optimal',
-    'the order of languages without weights does not matter',
+    'chosen',
+    'the order of languages counts, since origins choose the first',
     'accept-language',
-    [['accept-language', 'en, de']],
     [['accept-language', 'de, en']],
-    'reused',
+    [['accept-language', 'en, de']],
+    'fetched',
   ),
   {
     id: 'vary-side-by-side',

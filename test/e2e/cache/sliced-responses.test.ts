@@ -116,13 +116,9 @@ describe('a large file', () => {
     await read(file);
   });
 
-  it.each([
-    ['encoding', 'gzip', 'gzip, br', 'gzip'],
-    ['language', 'en-GB, de', 'en', 'en'],
-    ['language', 'en, de', 'de, en', 'en'],
-  ])('keeps the %s that "%s" has selected for a viewer with "%s"', async (kind, first, later, stated) => {
-    const name = `accept-${kind}`;
-    const file = origin.add(LARGE, { vary: name, [`content-${kind}`]: stated });
+  it('keeps the encoding that one viewer has selected for a viewer who accepts more', async () => {
+    const [name, first, later] = ['accept-encoding', 'gzip', 'gzip, br'];
+    const file = origin.add(LARGE, { vary: name, 'content-encoding': first });
     file.deviate = (headers) => (headers[name] === first ? undefined : { headers: { etag: '"other"' } });
     await read(file, [0, 9], {}, { [name]: first });
     const probe = () =>

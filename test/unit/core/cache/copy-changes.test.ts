@@ -107,6 +107,7 @@ describe('copies outlast', () => {
       { request: { a: '1', b: '2' }, headers: { vary: 'a, b' } },
     ],
     ['a further language', spoken('de', 'de'), spoken('fr,de;q=0.5', 'fr')],
+    ['the same language for other preferences', spoken('fr', 'en'), spoken('de', 'en')],
     ['a further key', { keyParts: [['x-a', '1']] }, { keyParts: [['x-a', '2']], body: 'new' }],
     ['another route', { keyParts: [['route:', 'a']] }, { ...themed('dark'), keyParts: [['route:', 'b']] }],
     ['a worse coding', coded('br'), coded('gzip')],
@@ -162,8 +163,6 @@ describe('copies end with', () => {
       coded('gzip'),
       { ...varying('accept-encoding', 'gzip, br'), status: 404 },
     ],
-    ['the same language for other preferences', spoken('fr', 'en'), spoken('de', 'en')],
-    ['a reload that overtakes another variant', spoken('fr', 'en'), spoken('de', 'en'), spoken('fr', 'en')],
   ])('%s', (_, ...responses) => expect(isChange(...responses)).toBe(true));
 
   it('a response that cannot be read', () => {

@@ -1,5 +1,6 @@
 // Which clients a stored content coding serves, and the headers in Vary that a route ignores.
 import { describe, expect, it } from 'vitest';
+import { keyPartsOf } from '../../../../core/cache/cache-key.ts';
 import { selectStored } from '../../../../core/cache/serving/select-stored.ts';
 import type { StoredResponse } from '../../../../core/cache/stored-response.ts';
 import { freshen } from '../../../../core/cache/storing/revalidation.ts';
@@ -146,13 +147,45 @@ describe('cache.ignoreVary', () => {
   });
 });
 
-it.each<[Fields, Fields]>([
-  [[], []],
-  [[['accept-language', 'en-GB']], [['accept-language', 'en-gb']]],
-])('asks for more of a body that %j has selected, although its fetcher is unknown', (first, expected) => {
-  const { stored } = storable(first, [['vary', 'Accept-Language']]);
-  const later: Fields = [['accept-language', 'en'], ...accepting('br'), ['x-other', '1']];
-  expect(fieldsToSelect(stored, later)).toEqual([['x-other', '1'], ...expected, ...accepting('identity')]);
+describe('Accept-Language', () => {
+  const speaking = (languages: string): Fields => [['accept-language', languages]];
+  const german = (languages: string) =>
+    storable(speaking(languages), [
+      ['vary', 'Accept-Language'],
+      ['content-language', 'de'],
+    ]);
+  /** What release 0.9.0 stored for "de,en", and for "en,de" too. */
+  const SORTED = [['accept-language', 'de,en']] as const;
+
+  it.each([
+    ['de-CH,de;q=0.9', 'de-CH, de;q=0.9', true],
+    ['de-CH,de;q=0.9', 'de,en-US;q=0.7', false],
+    ['de-CH,de;q=0.9', 'de', false],
+    ['de,en', 'en,de', false],
+    ['en,de', 'de,en', false],
+  ])('a response to "%s" serves "%s": %s', (first, later, isServed) => {
+    expect(serves(german(first), speaking(later))).toBe(isServed);
+  });
+
+  it.each(['de,en', 'de, en', 'en,de'])('a list that was stored sorted does not serve "%s"', (languages) => {
+    const current = german(languages);
+    const sorted = { ...current, stored: { ...current.stored, vary: SORTED } };
+    expect([current, sorted].map((one) => serves(one, speaking(languages)))).toEqual([true, false]);
+  });
+
+  it.each(['Accept-Language', 'accept-l*'])('keeps its order in a cache key with %s', (name) => {
+    const key = { query: 'all', sortQuery: false, headers: [name], cookies: [], device: false } as const;
+    const partsFor = (languages: string) => keyPartsOf(key, speaking(languages));
+    expect(partsFor('de,en')).toEqual(partsFor('de, en'));
+    expect(partsFor('de,en')).not.toEqual(partsFor('en,de'));
+    expect(JSON.stringify(partsFor('de,en'))).not.toContain(SORTED[0][1]);
+  });
+});
+
+it('asks for more of an uncompressed body without compression', () => {
+  const { stored } = storable([], []);
+  const later: Fields = [...accepting('br'), ['x-other', '1']];
+  expect(fieldsToSelect(stored, later)).toEqual([['x-other', '1'], ...accepting('identity')]);
 });
 
 it('lets a redirect vary by coding like the page only if it varies at all', () => {
@@ -166,7 +199,7 @@ it('lets a redirect vary by coding like the page only if it varies at all', () =
   ]);
 });
 
-it('fetches more of a body in its coding, with the languages in their order', () => {
+it("fetches more of a body in its coding, with the client's other headers", () => {
   const sent = { 'accept-language': 'fr, de', 'accept-encoding': 'br, gzip', 'x-theme': 'dark' };
   const { stored } = storable(Object.entries(sent), [['vary', 'accept-language, x-theme'], ...coded('gzip')]);
   expect(Object.fromEntries(fieldsToSelect(stored, Object.entries(sent)))).toEqual({

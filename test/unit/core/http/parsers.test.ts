@@ -4,7 +4,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entityTagOf } from '../../../../core/cache/validators.ts';
-import { bestLanguage } from '../../../../core/http/accept-language.ts';
 import { ageFieldSeconds } from '../../../../core/http/caching/age.ts';
 import {
   DELTA_SECONDS_MAX,
@@ -207,18 +206,6 @@ describe('Vary (RFC 9110 §12.5.5)', () => {
       const spaced = selectingValue('x', [value.replaceAll(',', value.includes('"') ? ',' : ' ,\t')]);
       expect(spaced).toBe(selectingValue('x', [value]));
       expect(selectingValue('x', [`${value}c`])).not.toBe(selectingValue('x', [value]));
-    });
-  });
-});
-
-describe('Accept-Language (RFC 9110 §12.5.4)', () => {
-  it('only a well-formed field has a best language', () => {
-    check(made('en', 'de', ',', ';', 'q=', '0.5', '1', ' ', '*', '-', '2', '"'), (value) => {
-      const best = bestLanguage(value);
-      if (best === null) return;
-      expect(value.toLowerCase()).toContain(best);
-      const member = String.raw`[ \t]*(?:(?:[A-Za-z]{1,8}(?:-[A-Za-z0-9]{1,8})*|\*)(?:[ \t]*;[ \t]*q=(?:0(?:\.\d{0,3})?|1(?:\.0{0,3})?))?)?[ \t]*`;
-      expect(value).toMatch(new RegExp(`^${member}(?:,${member})*$`));
     });
   });
 });
