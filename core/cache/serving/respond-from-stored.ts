@@ -47,17 +47,21 @@ export interface ServedResponse {
   readonly body: ServedBody;
 }
 
-/** RFC 9110 §15.4.5: headers that a 304 must repeat, and those about its age and route. */
-const NOT_MODIFIED_FIELDS = new Set([
-  'cache-control',
-  'content-location',
-  'date',
-  'etag',
-  'expires',
-  'vary',
-  'via',
-  'cache-status',
-]);
+/**
+ * A 304 has all headers but these. A client updates its copy with them, and a browser checks CORS against the 304
+ * itself.
+ */
+const OF_BODY = [
+  'content-length',
+  'content-type',
+  'content-encoding',
+  'content-language',
+  'content-range',
+  'content-md5',
+  'content-digest',
+  'repr-digest',
+  'digest',
+];
 
 /**
  * Ranges that are not in ascending order are assembled in memory. If the full response is larger than this, all of it is
@@ -78,15 +82,10 @@ export function respondFromStored(
   // RFC 9111 §4: "When a stored response is used to satisfy a request without validation, a cache MUST generate an Age
   // header field"; with validation it does no harm.
   const age = ['age', String(ageSecondsOf(stored, nowMs))] as const;
-  if (isNotModified(stored, request, nowMs)) {
-    const hasTag = entityTagOf(stored.fields) !== null;
-    const kept = stored.fields.filter(
-      // RFC 9110 §15.4.5: Last-Modified only if there is no tag.
-      ([name]) => NOT_MODIFIED_FIELDS.has(name) || (name === 'last-modified' && !hasTag),
-    );
-    return { status: 304, fields: [...kept, age], body: { type: 'none' } };
-  }
   const fields = [...stored.fields, age];
+  // A stored cookie was set for the client that fetched the response.
+  if (isNotModified(stored, request, nowMs))
+    return { status: 304, fields: without(fields, 'set-cookie', ...OF_BODY), body: { type: 'none' } };
   // RFC 9110 §14.2: "A server MUST ignore a Range header field received with a request method that is unrecognized or
   // for which range handling is not defined. For this specification, GET is the only method".
   if (request.method === 'HEAD') return { status: stored.status, fields, body: { type: 'none' } };
@@ -207,7 +206,7 @@ export function notModifiedFields(
 ): Fields | null {
   // The response may be uncacheable, so only its own validators count.
   if (status !== 200 || !isNotModified({ status, fields, dateAt: Infinity }, request, nowMs)) return null;
-  return without(fields, 'content-length', 'content-type', 'content-encoding', 'content-language');
+  return without(fields, ...OF_BODY);
 }
 
 /** RFC 9110 §13.2.2 steps 3 and 4 for GET and HEAD; §13.2.1: only if the response would otherwise be 2xx. */

@@ -450,6 +450,19 @@ const ROUTE: readonly ConformanceCase[] = [
         { expect: { from: 'cache', fields: [['set-cookie', 'a=2']] } },
       ],
     },
+    {
+      id: 'set-cookie-keep-not-modified',
+      section: 'RFC 9111 §7.3',
+      kind: 'chosen',
+      title: 'even with setCookie "keep", a 304 from the cache has no stored cookie',
+      steps: [
+        stored(HOUR, TAG, COOKIE),
+        { expect: { from: 'cache', fields: [COOKIE] } },
+        withRequest([['if-none-match', '*']], {
+          expect: { from: 'cache', status: 304, absent: ['set-cookie'] },
+        }),
+      ],
+    },
   ]),
   ...under({ policy: { setCookie: 'strip', defaultTtlSeconds: 60 } }, [
     {

@@ -401,7 +401,7 @@ export const VALIDATION: readonly ConformanceCase[] = [
     id: 'not-modified-fields',
     section: 'RFC 9110 §15.4.5',
     kind: 'required',
-    title: 'a 304 has the fields that a cache needs, but not those that describe the body',
+    title: 'a 304 has all fields but those that describe the body',
     steps: [
       withRequest(
         [['foo', '1']],
@@ -413,6 +413,10 @@ export const VALIDATION: readonly ConformanceCase[] = [
           ['vary', 'foo'],
           ['content-location', '/x'],
           ['content-type', 'text/plain'],
+          ['content-language', 'en'],
+          ['content-digest', 'sha-256=:YQ==:'],
+          ['access-control-allow-origin', '*'],
+          ['x-own', '1'],
         ),
       ),
       withRequest(
@@ -432,11 +436,42 @@ export const VALIDATION: readonly ConformanceCase[] = [
               ['vary', 'foo'],
               ['content-location', '/x'],
               ['age', '0'],
+              MODIFIED,
+              ['access-control-allow-origin', '*'],
+              ['x-own', '1'],
             ],
-            absent: ['content-type', 'last-modified'],
+            absent: ['content-type', 'content-language', 'content-digest'],
           },
         },
       ),
+    ],
+  },
+  {
+    id: 'not-modified-after-validation',
+    section: 'RFC 9110 §15.4.5',
+    kind: 'chosen',
+    title: "the client's 304 has the changed fields and the cookie of the origin's 304",
+    steps: [
+      { ...stored(HOUR, TAG, ['content-security-policy', 'old'], ['x-own', '1']), thenSeconds: 7_200 },
+      withRequest([['if-none-match', '"abc"']], {
+        origin: { fields: [HOUR, TAG, ['content-security-policy', 'new'], ['set-cookie', 'AWSALB=2']] },
+        expect: {
+          status: 304,
+          fields: [
+            ['content-security-policy', 'new'],
+            ['x-own', '1'],
+            ['set-cookie', 'AWSALB=2'],
+          ],
+        },
+      }),
+      withRequest([['if-none-match', '"abc"']], {
+        expect: {
+          from: 'cache',
+          status: 304,
+          fields: [['content-security-policy', 'new']],
+          absent: ['set-cookie'],
+        },
+      }),
     ],
   },
   {

@@ -127,6 +127,14 @@ describe('a large file', () => {
     expect(await read(file, [0, LARGE - 2], { edge: 1 }, { [name]: later })).toContain('; hit');
   });
 
+  it('keeps the headers of a file in a 304', async () => {
+    const file = origin.add(SMALL, { 'access-control-allow-origin': '*' });
+    await fill(file);
+    const { status, headers, cache } = await get(file, { 'if-none-match': '*' });
+    expect([status, headers['access-control-allow-origin']]).toEqual([304, '*']);
+    expect(cache).toContain('; hit');
+  });
+
   it('passes several ranges through', async () => {
     const file = origin.add(SMALL);
     await fill(file);
