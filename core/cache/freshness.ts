@@ -1,12 +1,12 @@
 // Computes the freshness lifetime (TTL) of a response in a shared cache (RFC 9111 §4.2.1): from its headers, otherwise
-// from the route's settings, otherwise by a heuristic (§4.2.2).
+// from the route's settings, otherwise by a heuristic (§4.2.2) if the route asks for one.
 
 import { directiveSeconds, hasDirective } from '../http/caching/cache-control.ts';
 import type { ResponseControl } from '../http/caching/targeted-control.ts';
 import { type Fields, fieldLines } from '../http/fields.ts';
 import { parseHttpDate } from '../http/http-date.ts';
 import { isHtml } from '../http/is-html.ts';
-import type { CachePolicy } from './policy.ts';
+import type { CachePolicy, ReusePolicy } from './policy.ts';
 import { TTL_MS_MIN } from './stale-windows.ts';
 import { HEURISTICALLY_CACHEABLE } from './statuses.ts';
 import { lastModifiedAt } from './validators.ts';
@@ -35,19 +35,30 @@ const ERROR_MS_MAX = 5_000;
 export function lifetimeOf(input: LifetimeInput, policy: CachePolicy): Lifetime {
   const explicitMs = explicitLifetimeMs(input);
   if (explicitMs !== null) return { ms: explicitMs, from: 'response' };
-  const { statusTtlSeconds, defaultTtlSeconds } = policy;
-  // A partial response has the same TTL as the full one.
-  const status = input.status === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : input.status;
-  const ofStatus = Object.hasOwn(statusTtlSeconds, status) ? statusTtlSeconds[status] : undefined;
-  if (ofStatus !== undefined) return { ms: ofStatus * 1000, from: 'route' };
-  const msMax = status >= 400 ? ERROR_MS_MAX : Infinity;
-  if (defaultTtlSeconds > 0 && HEURISTICALLY_CACHEABLE.has(status)) {
-    return { ms: Math.min(defaultTtlSeconds * 1000, msMax), from: 'route' };
-  }
+  const routeMs = routeLifetimeMs(input.status, policy);
+  if (routeMs !== null) return { ms: routeMs, from: 'route' };
   const guessedMs = policy.heuristics ? heuristicLifetimeMs(input) : null;
   return guessedMs === null
     ? { ms: 0, from: 'nobody' }
-    : { ms: Math.min(guessedMs, msMax), from: 'heuristic' };
+    : { ms: Math.min(guessedMs, msMaxOf(input.status)), from: 'heuristic' };
+}
+
+const msMaxOf = (status: number): number => (status >= 400 ? ERROR_MS_MAX : Infinity);
+
+/** The lifetime that the route gives a response which states none; null if it gives none. */
+export function routeLifetimeMs(
+  sentStatus: number,
+  {
+    statusTtlSeconds = {},
+    defaultTtlSeconds = 0,
+  }: Pick<ReusePolicy, 'statusTtlSeconds' | 'defaultTtlSeconds'>,
+): number | null {
+  // A partial response has the same TTL as the full one.
+  const status = sentStatus === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : sentStatus;
+  const ofStatus = Object.hasOwn(statusTtlSeconds, status) ? statusTtlSeconds[status] : undefined;
+  if (ofStatus !== undefined) return ofStatus * 1000;
+  const hasDefault = defaultTtlSeconds > 0 && HEURISTICALLY_CACHEABLE.has(status);
+  return hasDefault ? Math.min(defaultTtlSeconds * 1000, msMaxOf(status)) : null;
 }
 
 const HEURISTIC_RATIO = 0.1;

@@ -5,7 +5,10 @@ import { ALL } from './cases/all.ts';
 
 type Settings = Pick<ConformanceCase, 'policy' | 'key'>;
 
-const textOf = ({ policy, key }: Settings): string => JSON.stringify({ enabled: true, ...policy, key });
+/** What the RFC leaves to the cache is turned on, so that its limits on that are tested. */
+const BASE = { enabled: true, heuristics: true, requestDirectives: true };
+
+const textOf = ({ policy, key }: Settings): string => JSON.stringify({ ...BASE, ...policy, key });
 const SETTINGS = [...new Set(ALL.map(textOf))];
 
 /** Every host below it has these settings. */

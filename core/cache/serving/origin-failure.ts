@@ -47,10 +47,7 @@ export function decideOnOriginFailure(
   // either forward this response to the requesting client or act as if the server failed to respond"). The client's
   // no-cache forbids a stale response too (RFC 9111 §5.2.1.4).
   const requestControl = requestControlOf(request, requestDirectives);
-  const isForbidden =
-    stored.alwaysValidate ||
-    stored.neverStale ||
-    (requestDirectives && requiresValidation(request, requestControl));
+  const isForbidden = stored.neverStale || (requestDirectives && requiresValidation(request, requestControl));
   if (isForbidden) return failure.type === 'unreachable' ? 'cannot-revalidate' : 'forward';
 
   // An expired error is no better than the current one, and would keep that from being stored.

@@ -48,8 +48,7 @@ export function decideReuse(
     const fallbackRequest = { ...request, keyParts: withFallback(request.keyParts, fallback) };
     reuse = duringOutage(reuse, reuseOf(fallbackRequest, requestControl, stored, nowMs, policy));
   }
-  // RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response"; otherwise the response is 504.
-  if (reuse.decision.type !== 'hit' && namesDirective(requestControl, 'only-if-cached')) {
+  if (reuse.decision.type !== 'hit' && isOnlyIfCached(request, policy)) {
     return { decision: { type: 'not-cached', reason: reuse.decision.reason }, index: null };
   }
   return reuse;
@@ -142,9 +141,6 @@ function decideFreshness(
       ? { decision: { type: 'revalidate', forward, reason, ttlSeconds }, index }
       : { decision: { type: 'miss', forward, reason }, index };
 
-  // "the stored response does not contain the no-cache directive, unless it is successfully validated"
-  if (selected.alwaysValidate) return validate('stale', selected.mayBePersonal ? 'personal' : 'no-cache');
-
   // A validation that was sent after the request arrived is as good as its own.
   const isValidated = selected.requestedAt > (request.validatedAfter ?? Infinity);
 
@@ -179,8 +175,16 @@ function decideFreshness(
 }
 
 /** The directives of the request, if the route obeys them. */
-export function requestControlOf({ fields }: CacheableRequest, requestDirectives: boolean): CacheControl {
+export function requestControlOf({ fields }: CacheableRequest, requestDirectives = false): CacheControl {
   return requestDirectives ? parseCacheControl(fields) : NO_CACHE_CONTROL;
+}
+
+/** RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response"; otherwise the response is 504. */
+export function isOnlyIfCached(
+  request: CacheableRequest,
+  { requestDirectives = true }: Pick<ReusePolicy, 'requestDirectives'>,
+): boolean {
+  return namesDirective(requestControlOf(request, requestDirectives), 'only-if-cached');
 }
 
 export function requiresValidation(request: CacheableRequest, requestControl: CacheControl): boolean {

@@ -177,7 +177,8 @@ function refusesOnlyClient(head: SlicedResponse, { request, response, receivedAt
 
 /** The response may not be served to other clients without asking the origin, because of who requested it. */
 function isPersonal(decision: Storable): boolean {
-  return decision.type === 'storable'
-    ? decision.stored.mayBePersonal === true && decision.stored.alwaysValidate
-    : decision.reason === 'authorization' || isIdentityRefusal(decision.reason);
+  return (
+    decision.type === 'not-stored' &&
+    (decision.reason === 'authorization' || isIdentityRefusal(decision.reason))
+  );
 }

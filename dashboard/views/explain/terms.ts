@@ -69,8 +69,6 @@ export const CACHE_REASONS: Terms<BypassReason> & Terms<string> = {
   authorization: 'the request has Authorization, and the cached response is not public',
   partial: 'only a part of the response is cached',
   stale: 'its TTL has expired',
-  personal: 'the cached response may be personalized, so it is always revalidated',
-  'no-cache': 'the cached response must always be revalidated',
   'request-no-cache': 'the request has no-cache',
   'request-max-age': "the cached response is older than the request's max-age",
   'request-min-fresh': "the cached response expires within the request's min-fresh",

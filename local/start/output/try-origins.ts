@@ -1,11 +1,7 @@
 // Requests `/` through a new edge, so that the start can say how to see a cache hit, or why there is none.
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { dateFieldAt, explicitLifetimeMs } from '../../../core/cache/freshness.ts';
 import { adviceFor } from '../../../core/cache/not-cached-reasons.ts';
-import { limitedTo } from '../../../core/http/caching/cache-control.ts';
-import { responseControl } from '../../../core/http/caching/targeted-control.ts';
-import type { Fields } from '../../../core/http/fields.ts';
 import { START_USER_AGENT } from '../../../core/monitoring/metrics/url-name.ts';
 import { request } from '../../support/http.ts';
 import { ROUNDEL } from '../../support/repository.ts';
@@ -14,7 +10,6 @@ import { type Control, clientOf } from '../../workerd/call-edge.ts';
 export interface Trial {
   readonly status: number;
   readonly cacheStatus: string;
-  readonly fields: Fields;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -51,8 +46,7 @@ function get(url: string, signal: AbortSignal): Promise<Trial> {
       const { statusCode: status = 0, headers } = response;
       // Another cache behind this one has its own member in the header.
       const cacheStatus = /(?:^|, ?)(Roundel;[^,]*)$/.exec(String(headers['cache-status']))?.[1] ?? '';
-      const fields = Object.entries(headers).map(([name, value]) => [name, String(value)] as const);
-      response.on('error', reject).on('end', () => resolve({ status, cacheStatus, fields }));
+      response.on('error', reject).on('end', () => resolve({ status, cacheStatus }));
       response.resume();
     })
       .on('error', reject)
@@ -69,9 +63,9 @@ export function cacheAdvice(trial: Trial | null, hasTtl: boolean, flags: string)
   const more = `\`${ROUNDEL} cache${flags}\` says why a page is not cached.`;
   if (trial !== null && isHit(trial))
     return ['/ is cached: request it twice, and Cache-Status says "hit".', more];
-  const refusal = trial && refusalOf(trial);
-  if (trial && refusal) {
-    const { cause, remedy } = adviceFor(refusal);
+  const detail = trial && trial.status < 500 && detailOf(trial);
+  if (trial && (detail === 'no-cache' || detail === 'zero-ttl')) {
+    const { cause, remedy } = adviceFor(detail);
     return [`${notCached(trial)}. ${cause} --ttl does not override that.`, remedy, more];
   }
   const health = `\`${ROUNDEL} health${flags}\` shows the state of each origin.`;
@@ -79,17 +73,6 @@ export function cacheAdvice(trial: Trial | null, hasTtl: boolean, flags: string)
 }
 
 const notCached = ({ status }: Trial): string => `/ is not cached (status ${status})`;
-
-/** Cache-Status does not tell a missing TTL from an origin that rules one out, but their remedies differ. */
-function refusalOf(trial: Trial): 'no-cache' | 'zero-ttl' | null {
-  const { status, fields } = trial;
-  if (status >= 500 || !(isRevalidated(trial) || detailOf(trial) === 'no-freshness')) return null;
-  const control = responseControl(fields, ['CDN-Cache-Control']);
-  if (limitedTo(control.control, 'no-cache') === 'all') return 'no-cache';
-  const receivedAt = Date.now();
-  const dateAt = dateFieldAt(fields, receivedAt) ?? receivedAt;
-  return explicitLifetimeMs({ status, fields, control, dateAt, receivedAt }) === 0 ? 'zero-ttl' : null;
-}
 
 function findingOf(trial: Trial | null, health: string): string {
   if (trial === null) return `/ did not respond within ${TIMEOUT_MS / 1_000} s. ${health}`;

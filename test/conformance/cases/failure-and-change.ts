@@ -144,7 +144,15 @@ const FAILURES: readonly ConformanceCase[] = [
     503,
     { from: 'origin', status: 503 },
   ),
-  ...['must-revalidate', 'proxy-revalidate', 's-maxage=30', 'no-cache'].flatMap((directive) => {
+  failing(
+    'no-cache-unreachable',
+    'required',
+    'a client gets 502 for a no-cache response if the origin is unreachable',
+    ', no-cache',
+    null,
+    { from: 'edge', status: 502 },
+  ),
+  ...['must-revalidate', 'proxy-revalidate', 's-maxage=30'].flatMap((directive) => {
     const id = directive.replace(/=.*/, '');
     return [
       failing(

@@ -128,7 +128,7 @@ export const REQUESTS: readonly ConformanceCase[] = [
     'RFC 9111 §5.2.2.4',
     'max-stale does not overrule no-cache',
     cacheControl('max-stale'),
-    'validated',
+    'fetched',
     [['cache-control', 'no-cache'], TAG],
     'required',
   ),

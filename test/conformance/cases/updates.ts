@@ -181,10 +181,7 @@ export const UPDATES: readonly ConformanceCase[] = [
     FETCHED,
   ),
   withCookies('cookie-public-max-age', [['cache-control', 'public, max-age=3600']], REUSED),
-  withCookies('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], {
-    ...stored(TAG),
-    expect: { from: 'validated' },
-  }),
+  withCookies('cookie-public-no-cache', [['cache-control', 'public, no-cache'], TAG], FETCHED),
   withCookies('cookie-no-cache', [['cache-control', 'no-cache'], TAG], FETCHED),
   {
     id: 'purge-method',

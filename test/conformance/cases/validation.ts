@@ -91,13 +91,9 @@ export const VALIDATION: readonly ConformanceCase[] = [
   {
     id: 'validate-without-freshness',
     section: 'RFC 9111 §3',
-    kind: 'optimal',
-    title: 'a response with a validator and no lifetime is stored and validated each time',
-    steps: [
-      stored(TAG),
-      { ...stored(TAG), expect: { from: 'validated' } },
-      { ...stored(TAG), expect: { from: 'validated', bodyOfStep: 0 } },
-    ],
+    kind: 'chosen',
+    title: 'a response with a validator and no lifetime is fetched each time',
+    steps: [stored(TAG), FETCHED],
   },
   {
     id: 'validate-changed',
@@ -228,14 +224,11 @@ export const VALIDATION: readonly ConformanceCase[] = [
     fields: [['age', '5']],
   }),
   {
-    id: 'no-cache-validated',
+    id: 'no-cache-with-validator',
     section: 'RFC 9111 §5.2.2.4',
     kind: 'required',
-    title: 'a fresh no-cache response is validated each time',
-    steps: [
-      stored(['cache-control', 'no-cache, max-age=3600'], TAG),
-      { ...stored(['cache-control', 'no-cache, max-age=3600'], TAG), expect: { from: 'validated' } },
-    ],
+    title: 'a fresh no-cache response is fetched each time',
+    steps: [stored(['cache-control', 'no-cache, max-age=3600'], TAG), FETCHED],
   },
   {
     id: 'no-cache-without-validator',

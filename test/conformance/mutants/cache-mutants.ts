@@ -91,8 +91,8 @@ export const CACHE_MUTANTS: readonly CacheMutant[] = [
     'a stale response with must-revalidate is served while the origin fails',
     'cannot-revalidate-shows-nothing',
     `${C}serving/origin-failure.ts`,
-    '    stored.alwaysValidate ||\n    stored.neverStale ||\n',
-    '    stored.alwaysValidate ||\n',
+    'const isForbidden = stored.neverStale || ',
+    'const isForbidden = ',
   ),
   mutant(
     'a stale response is served for ever while the origin fails',
@@ -117,9 +117,9 @@ export const CACHE_MUTANTS: readonly CacheMutant[] = [
   ),
   mutant(
     'a no-cache response is served without validation',
-    'no-cache-validated',
-    `${C}serving/reuse.ts`,
-    "if (selected.alwaysValidate) return validate('stale', selected.mayBePersonal ? 'personal' : 'no-cache');",
+    'no-cache-with-validator',
+    `${C}storing/storable.ts`,
+    "if (isNoCache) return 'no-cache';",
     '',
   ),
   mutant(

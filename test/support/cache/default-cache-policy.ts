@@ -2,10 +2,9 @@
 import type { CachePolicy } from '../../../core/cache/policy.ts';
 
 export const DEFAULT_CACHE_POLICY: CachePolicy = {
-  heuristics: true,
+  heuristics: false,
   defaultTtlSeconds: 0,
   statusTtlSeconds: {},
   staleWhileRevalidateSeconds: 0,
-  requestDirectives: true,
   targetedFields: ['Roundel-CDN-Cache-Control', 'CDN-Cache-Control'],
 };

@@ -71,7 +71,6 @@ export const firstRecipe = (origin: string): ConfigDocument => ({
         sessionCookies: ['@common'],
         defaultTtlSeconds: ROUTE_TTL_SECONDS,
         staleWhileRevalidateSeconds: 60,
-        requestDirectives: false,
       },
     },
   ],

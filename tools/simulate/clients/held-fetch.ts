@@ -57,7 +57,6 @@ function storedOf(text: string, nowMs: number): StoredResponse {
     dateAt: nowMs,
     bornAt: nowMs,
     freshUntilAt: nowMs,
-    alwaysValidate: false,
     neverStale: false,
     servesAuthorized: false,
     staleWhileRevalidateSeconds: null,

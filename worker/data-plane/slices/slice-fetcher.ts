@@ -2,7 +2,7 @@
 // the origin's pace into a buffer that all viewers in the isolate read, and then stored. If there is no memory for that,
 // or the store takes nothing, the client's own bytes pass through at its pace.
 
-import { requestControlOf } from '../../../core/cache/serving/reuse.ts';
+import { isOnlyIfCached } from '../../../core/cache/serving/reuse.ts';
 import { SliceFill } from '../../../core/cache/slices/slice-fill.ts';
 import {
   endOfRun,
@@ -11,7 +11,6 @@ import {
   type SlicedResponse,
   sliceAt,
 } from '../../../core/cache/storing/slices.ts';
-import { namesDirective } from '../../../core/http/caching/cache-control.ts';
 import { type ByteRange, rangeBytes } from '../../../core/http/caching/ranges.ts';
 import { free } from '../../../core/support/bytes/free.ts';
 import type { Reservation } from '../../../core/support/limits/memory-budget.ts';
@@ -68,9 +67,7 @@ export class SliceFetcher {
     this.#store = store;
     this.#last = last;
     this.#run = run;
-    // RFC 9111 §5.2.1.7: "the client only wishes to obtain a stored response".
-    if (namesDirective(requestControlOf(ctx, ctx.route.cache.requestDirectives), 'only-if-cached'))
-      this.failure = NOT_CACHED;
+    if (isOnlyIfCached(ctx, ctx.route.cache)) this.failure = NOT_CACHED;
   }
 
   /** The fill from which the byte at `at` may come, by any request in the isolate. */

@@ -81,7 +81,8 @@ describe.each<[Headers, Headers, Partial<CachePolicy>, boolean]>([
   });
 
   it('renews it by a 304 in the same cases', () => {
-    const renewed = freshen(storedOf({}, response), { ...exchangeOf(request, {}), fields: [] }, policy);
+    const before = { ...storedOf({}, TTL), fields: exchangeOf({}, response).response.fields };
+    const renewed = freshen(before, { ...exchangeOf(request, {}), fields: [] }, policy);
     expect(renewed.type === 'freshened' && renewed.keepMs > 0).toBe(expected);
   });
 });
@@ -214,7 +215,7 @@ describe.each<[string, boolean, Headers, Partial<CachePolicy>, boolean, string?]
   });
 
   it('is renewed by a 304 or a HEAD in the same cases, so that what an earlier release has stored expires', () => {
-    const stored = storedOf({}, headers);
+    const stored = { ...storedOf({}, TTL), fields: exchangeOf({}, headers).response.fields };
     const fields = Object.entries({ etag: 'W/"1"', 'set-cookie': `${name}=2` });
     const update = { fields, request, requestedAt: 0, receivedAt: 0 };
     expect(freshen(stored, update, policy)).toMatchObject({ notStoredReason: refusal });
@@ -228,7 +229,11 @@ describe.each<[string, Partial<CachePolicy>, Headers]>([
   ['the default', {}, {}],
   ['its status', { defaultTtlSeconds: 0, statusTtlSeconds: { 200: 60 } }, {}],
   ['the minimum', { minTtlSeconds: 60 }, control('max-age=0')],
-  ['a heuristic', { defaultTtlSeconds: 0 }, { 'last-modified': new Date(-1e9).toUTCString() }],
+  [
+    'a heuristic',
+    { defaultTtlSeconds: 0, heuristics: true },
+    { 'last-modified': new Date(-1e9).toUTCString() },
+  ],
 ])('a TTL from %s', (_, settings, response) => {
   const policy = { ...PLAIN, ...settings };
   const isReused = (request: Headers, more: Headers) => {
@@ -239,14 +244,6 @@ describe.each<[string, Partial<CachePolicy>, Headers]>([
   it('applies only without cookies, despite public', () => {
     expect([{}, UNKNOWN].map((request) => isReused(request, control('public')))).toEqual([true, false]);
   });
-});
-
-it('takes a stored response with neither a TTL nor a validator for absent', () => {
-  const tagged = storedOf({}, control('max-age=0'));
-  const bare = { ...tagged, fields: [] };
-  const policy = { ...PLAIN, staleWhileRevalidateSeconds: 60 };
-  const all = [tagged, bare, { ...bare, staleIfErrorSeconds: 60 }];
-  expect(all.map((stored) => lookUp({}, stored, policy).index)).toEqual([0, null, 0]);
 });
 
 it('serves a stored 406 only if the route lists that status', () => {

@@ -71,7 +71,11 @@ it.each<[string, string, Case]>([
   ['a range outside its part', 'other-variant', { ...PART, request: { range: 'bytes=0-1' } }],
   ['a range within its part', 'now', { ...PART, request: { range: 'bytes=2000001-2000002' } }],
   ['credentials', 'never', { request: { authorization: 'Bearer 1' } }],
-  ['anybody, if it arrives stale', 'never', { response: { 'cache-control': 'max-age=0', etag: '"1"' } }],
+  [
+    'anybody, if it arrives stale',
+    'never',
+    { response: { 'cache-control': 'max-age=0, stale-if-error=60' } },
+  ],
   ['anybody, if it turns stale on its way', 'too-old', { afterMs: 61_000 }],
   ['a lower max-age', 'too-old', { request: { 'cache-control': 'max-age=1' }, afterMs: 3_000 }],
   ['a reload after a second', 'too-old', RELOAD],

@@ -28,7 +28,6 @@ const LEGACY: StoredResponse = {
   dateAt: 1_000,
   bornAt: 1_000,
   freshUntilAt: 61_000,
-  alwaysValidate: false,
   neverStale: false,
   servesAuthorized: false,
   staleWhileRevalidateSeconds: null,

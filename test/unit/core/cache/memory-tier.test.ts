@@ -47,7 +47,7 @@ const get = (...fields: Fields) => ({
   keyParts: [],
 });
 const find = (tier: MemoryTier, nowMs: number, request = get(), key = 'k') =>
-  tier.find(key, request, nowMs, DEFAULT_CACHE_POLICY);
+  tier.find(key, request, nowMs, { ...DEFAULT_CACHE_POLICY, requestDirectives: true });
 
 describe('the memory of an isolate', () => {
   it('keeps a copy for an outage without serving it, and drops single variants', () => {

@@ -126,10 +126,11 @@ describe('the response to a request with credentials', () => {
   const TTL = { defaultTtlSeconds: 60 };
 
   it('never gets a heuristic TTL', () => {
-    expect(ttlOf([], [MODIFIED])).toBe(86_400);
-    expect(ttlOf(KEY, [MODIFIED])).toBe('credentials');
-    expect(ttlOf(KEY, [MODIFIED], { shareWithCredentials: true }, KEY)).toBe('credentials');
-    expect(ttlOf(KEY, [MODIFIED, control('public')])).toBe(0);
+    const heuristics = true;
+    expect(ttlOf([], [MODIFIED], { heuristics })).toBe(86_400);
+    expect(ttlOf(KEY, [MODIFIED], { heuristics })).toBe('credentials');
+    expect(ttlOf(KEY, [MODIFIED], { heuristics, shareWithCredentials: true }, KEY)).toBe('credentials');
+    expect(ttlOf(KEY, [MODIFIED, control('public')], { heuristics })).toBe('credentials');
   });
 
   it("gets the route's TTL only if the credentials are keyed, or the route opts in", () => {
@@ -142,9 +143,9 @@ describe('the response to a request with credentials', () => {
     expect(ttlOf(KEY, [], { ...TTL, shareWithCredentials: true })).toBe(60);
   });
 
-  it('is always validated if its TTL had expired on arrival', () => {
+  it('is not stored if its TTL had expired on arrival', () => {
     const late: Fields = [control('public, max-age=5'), ['age', '10'], ['etag', '"1"']];
-    expect([KEY, []].map((request) => stored(request, late).alwaysValidate)).toEqual([true, false]);
+    expect([KEY, []].map((request) => ttlOf(request, late))).toEqual(['credentials', -5]);
   });
 
   it("gets the origin's TTL, which the route does not raise", () => {
@@ -158,10 +159,10 @@ describe('an anonymous response', () => {
   const COOKIE: Fields = [['cookie', 'who=1']];
 
   it('with a TTL of 0 stays as it is when a known client confirms it', () => {
-    const anonymous = stored([], [control('public, max-age=0'), ['etag', '"1"']]);
+    const anonymous = stored([], [control('public, max-age=0, stale-if-error=60'), ['etag', '"1"']]);
     const confirmedBy = (fields: Fields, ...update: Fields) =>
       freshen(anonymous, { fields: update, request: { fields }, ...TIMES }, DEFAULT_CACHE_POLICY);
-    expect(confirmedBy([])).toMatchObject({ notStoredReason: null, stored: { alwaysValidate: false } });
+    expect(confirmedBy([])).toMatchObject({ notStoredReason: null });
     expect(confirmedBy(COOKIE)).toMatchObject({ keepMs: 0, notStoredReason: 'cookie' });
     expect(confirmedBy(COOKIE, control('no-cache'))).toMatchObject({
       keepMs: 0,

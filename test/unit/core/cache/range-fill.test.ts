@@ -55,7 +55,7 @@ const exchange = (
 });
 
 describe('the full response for a range', () => {
-  const POLICY = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60 };
+  const POLICY = { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60, requestDirectives: true };
   const planFor = (...of: Parameters<typeof exchange>) =>
     decideBackgroundFill(exchange(...of), POLICY, 1_000);
 

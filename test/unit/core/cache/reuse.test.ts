@@ -36,7 +36,7 @@ function stored(
       requestedAt: at,
       receivedAt: at,
     },
-    DEFAULT_CACHE_POLICY,
+    { ...DEFAULT_CACHE_POLICY, defaultTtlSeconds: 60 },
   );
   if (decision.type !== 'storable') throw new Error(`Not stored: ${decision.reason}`);
   return decision.stored;
@@ -111,12 +111,6 @@ describe('decideReuse', () => {
       { type: 'revalidate', forward: 'request', reason: 'request-no-cache', ttlSeconds: 50 },
     ],
     [
-      'no-cache of the response',
-      get(),
-      [stored([['cache-control', 'no-cache, max-age=60'], TAG])],
-      { type: 'revalidate', forward: 'stale', reason: 'no-cache', ttlSeconds: 50 },
-    ],
-    [
       'max-age of the client',
       get(['cache-control', 'max-age=1']),
       [stored([MINUTE, TAG])],
@@ -141,7 +135,24 @@ describe('decideReuse', () => {
       { type: 'not-cached', reason: 'stale' },
     ],
   ])('names the reason: %s', (_, request, entries, decision) => {
-    expect(decideReuse(request, entries, NOW + 10_000, DEFAULT_CACHE_POLICY).decision).toEqual(decision);
+    const policy = { ...DEFAULT_CACHE_POLICY, requestDirectives: true };
+    expect(decideReuse(request, entries, NOW + 10_000, policy).decision).toEqual(decision);
+  });
+
+  it.each([
+    [undefined, ['hit', 'hit', 'revalidate', 'not-cached']],
+    [true, ['revalidate', 'revalidate', 'hit', 'not-cached']],
+    [false, ['hit', 'hit', 'revalidate', 'revalidate']],
+  ])("with requestDirectives %s, answers a visitor's directives with %j", (requestDirectives, expected) => {
+    const policy = { ...DEFAULT_CACHE_POLICY, requestDirectives };
+    const typeAfter = (ms: number, directive: string) =>
+      decideReuse(get(['cache-control', directive]), [stored([MINUTE, TAG])], NOW + ms, policy).decision.type;
+    expect([
+      typeAfter(10_000, 'no-cache'),
+      typeAfter(10_000, 'max-age=0'),
+      typeAfter(70_000, 'max-stale'),
+      typeAfter(70_000, 'only-if-cached'),
+    ]).toEqual(expected);
   });
 
   it('names the chosen variant, even with a miss that no variant can validate', () => {
@@ -401,7 +412,7 @@ it.each([
 ])("with a TTL of %i s, counts %i s of an origin's 8 s as age", (ttl, age) => {
   const response = {
     status: 200,
-    fields: Object.entries({ 'cache-control': `max-age=${ttl}`, etag: '"1"' }),
+    fields: Object.entries({ 'cache-control': `max-age=${ttl}, stale-if-error=60` }),
   };
   const exchange = { request: get(), response, keyParts: [], requestedAt: NOW - 8_000, receivedAt: NOW };
   expect(decideStorable(exchange, DEFAULT_CACHE_POLICY)).toMatchObject({

@@ -182,11 +182,12 @@ describe('a slice of a head that was fetched for a known client', () => {
       ),
   );
 
-  it.each(['public, max-age=60', 'public, max-age=0'])('is shared if both have %s', (value) =>
+  it('is shared if both are public', () => {
+    const value = 'public, max-age=60';
     expect(judge(COOKIE, exchange(206, { 'cache-control': value }, { cookie: 'who=b' }), value)).toBe(
       'shared',
-    ),
-  );
+    );
+  });
 });
 
 describe('a file whose slices do not fit its head', () => {

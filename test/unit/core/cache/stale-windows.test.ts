@@ -8,15 +8,18 @@ import { staleSince } from '../../../../core/cache/stored-response.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { DEFAULT_CACHE_POLICY } from '../../../support/cache/default-cache-policy.ts';
 
-const POLICY = { ...DEFAULT_CACHE_POLICY, staleWhileRevalidateSeconds: 10, staleIfErrorSeconds: 20 };
+const POLICY = {
+  ...DEFAULT_CACHE_POLICY,
+  heuristics: true,
+  requestDirectives: true,
+  staleWhileRevalidateSeconds: 10,
+  staleIfErrorSeconds: 20,
+};
 const GET = { method: 'GET', fields: [], keyParts: [] };
 const MAX_STALE = { ...GET, fields: [['cache-control', 'max-stale=30']] as const };
 const SECONDS = Array.from({ length: 40 }, (_, i) => i);
 
 it.each<[Record<string, string>, number, number, number]>([
-  [{}, 0, 0, 0],
-  [{ 'cache-control': 'max-age=0' }, 0, 0, 0],
-  [{ 'last-modified': new Date(-9_000).toUTCString() }, 0, 0, 0],
   [{ 'last-modified': new Date(-10_000).toUTCString() }, 10, 20, 31],
   [{ 'cache-control': 'max-age=1' }, 10, 20, 31],
   [{ 'cache-control': 'max-age=5', age: '6' }, 10, 20, 31],

@@ -108,7 +108,7 @@ describe('decideStorable', () => {
     ['error-to-odd-request', { request: [['expect', 'x']], status: 417, response: [HOUR] }],
     ['error-to-odd-request', { request: [['x', 'y'.repeat(8_000)]], status: 400, response: [HOUR] }],
     ['error-to-odd-request', { request: [['x', '\u0007']], status: 400, response: [HOUR] }],
-    ['no-freshness', { response: [['cache-control', 'max-age=0']] }],
+    ['zero-ttl', { response: [['cache-control', 'max-age=0']] }],
     ['no-freshness', { response: [['etag', 'unquoted']] }],
     ['no-freshness', { status: 500, response: [['etag', '"a"']] }],
     [
@@ -132,7 +132,10 @@ describe('decideStorable', () => {
     ['platform-cache', { response: [HOUR, ['cf-cache-status', 'HIT']] }],
   ])('refuses with the reason "%s": %j', (reason, given) => {
     const response = given.response ?? [HOUR];
-    expect(decide({ ...given, response })).toEqual({ type: 'not-stored', reason });
+    expect(decide({ ...given, response }, { requestDirectives: true })).toEqual({
+      type: 'not-stored',
+      reason,
+    });
   });
 
   it('keeps the fields without Age and hop-by-hop ones, and adds a missing Date', () => {
@@ -161,51 +164,37 @@ describe('decideStorable', () => {
 
   it('keeps what can be validated for a day beyond its freshness, the rest only while it may be used', () => {
     expect(storable({ response: [HOUR, ['etag', '"a"']] }).keepMs).toBe(3_599_000 + DAY_MS);
-    expect(storable({ response: [['etag', '"a"']] }).keepMs).toBe(DAY_MS);
     const strict = [['cache-control', 'max-age=3600, must-revalidate']] as const;
     expect(storable({ response: strict }).keepMs).toBe(3_599_000);
     // Without a validator it can still be served stale, when the origin fails.
     expect(storable({ response: [HOUR] }).keepMs).toBe(3_599_000 + DAY_MS);
   });
 
-  it('treats an invalid Expires as explicit freshness: stale, and to be revalidated', () => {
-    const { stored } = storable({
-      status: 500,
-      response: [
-        ['expires', '0'],
-        ['etag', '"a"'],
-      ],
-    });
-    expect(stored.freshUntilAt).toBeLessThanOrEqual(NOW);
-  });
-
   it('remembers what the directives permit and forbid', () => {
     const flags = (cacheControl: string) => {
       const { stored } = storable({
         response: [
-          ['cache-control', cacheControl],
+          ['cache-control', `max-age=60, ${cacheControl}`],
           ['etag', '"a"'],
         ],
       });
-      const { alwaysValidate, neverStale, servesAuthorized, staleIfErrorSeconds } = stored;
-      return { alwaysValidate, neverStale, servesAuthorized, staleIfErrorSeconds };
+      const { neverStale, servesAuthorized, staleIfErrorSeconds } = stored;
+      return { neverStale, servesAuthorized, staleIfErrorSeconds };
     };
     const none = {
-      alwaysValidate: false,
       neverStale: false,
       servesAuthorized: false,
       staleIfErrorSeconds: null,
     };
-    expect(flags('max-age=1')).toEqual(none);
-    expect(flags('no-cache')).toEqual({ ...none, alwaysValidate: true });
+    expect(flags('immutable')).toEqual(none);
     expect(flags('no-cache="a"')).toEqual(none);
     expect(flags('public')).toEqual({ ...none, servesAuthorized: true });
     expect(flags('must-revalidate')).toEqual({ ...none, servesAuthorized: true, neverStale: true });
-    expect(flags('s-maxage=1')).toEqual({ ...none, servesAuthorized: true, neverStale: true });
+    expect(flags('s-maxage=60')).toEqual({ ...none, servesAuthorized: true, neverStale: true });
     expect(flags('proxy-revalidate')).toEqual({ ...none, neverStale: true });
     expect(flags('stale-if-error=60')).toEqual({ ...none, staleIfErrorSeconds: 60 });
     // A malformed directive may forbid, but never permit.
-    expect(flags('max-age=1; must-revalidate; public')).toEqual({ ...none, neverStale: true });
+    expect(flags('immutable; must-revalidate; public')).toEqual({ ...none, neverStale: true });
   });
 });
 

@@ -19,7 +19,11 @@ const GET = { method: 'GET', fields: [], keyParts: [] };
 const modified = (secondsAgo: number) => `last-modified: ${formatHttpDate(NOW - secondsAgo * 1000)}`;
 
 type Settings = Partial<CachePolicy>;
-const policyOf = (settings: Settings): CachePolicy => ({ ...DEFAULT_CACHE_POLICY, ...settings });
+const policyOf = (settings: Settings): CachePolicy => ({
+  ...DEFAULT_CACHE_POLICY,
+  heuristics: true,
+  ...settings,
+});
 
 /** Lines are separated by " | ". One without a name is Cache-Control. */
 function fieldsOf(text: string): Fields {
@@ -100,24 +104,24 @@ describe('minTtlSeconds', () => {
     ['max-age=5', COOKIE, 'cookie'],
     ['public, max-age=5', COOKIE, 60],
     ['public, max-age=0', COOKIE, 'cookie'],
-    ['public, max-age=0 | etag: "1"', COOKIE, 'personal'],
+    ['public, max-age=0 | etag: "1"', COOKIE, 'cookie'],
     ['max-age=5 | age: 9', COOKIE, 'cookie'],
     ['max-age=0 | cdn-cache-control: max-age=5', '', 60],
     ['private | cdn-cache-control: max-age=5', '', 5],
-    ['no-store | cdn-cache-control: public, max-age=0', '', 'no-freshness'],
+    ['no-store | cdn-cache-control: public, max-age=0', '', 'zero-ttl'],
     ['no-store, must-understand, max-age=5', '', 5],
     ['', '', 'no-freshness'],
     ['no-store, max-age=5', '', 'no-store'],
     ['private, max-age=5', '', 'private'],
     ['no-cache, max-age=5 | etag: "1"', '', 'no-cache'],
-    ['no-cache, max-age=0', '', 'no-freshness'],
+    ['no-cache, max-age=0', '', 'no-cache'],
     ['max-age=0 | set-cookie: a=1', '', 'set-cookie'],
     [`${modified(100)} | set-cookie: a=1`, '', 'set-cookie'],
     ['max-age=0', COOKIE, 'cookie'],
     [modified(100), COOKIE, 'cookie'],
     ['s-maxage=0 | etag: "1"', COOKIE, 'cookie'],
     ['max-age=5', PASSWORD, 'authorization'],
-    ['public, max-age=0 | etag: "1"', PASSWORD, 'personal'],
+    ['public, max-age=0 | etag: "1"', PASSWORD, 'credentials'],
     ['max-age=0 | content-type: text/event-stream', '', 'event-stream'],
   ])('for "%s", requested with "%s": %s', (response, request, expected) => {
     expect(ttlOf(MIN, response, request)).toBe(expected);
@@ -125,7 +129,7 @@ describe('minTtlSeconds', () => {
 
   it('shares no page with a TTL of 0 on a route that shares with cookies', () => {
     const route = { ...MIN, shareWithCookies: true };
-    expect(['', COOKIE].map((request) => ttlOf(route, 'max-age=0', request))).toEqual([60, 'no-freshness']);
+    expect(['', COOKIE].map((request) => ttlOf(route, 'max-age=0', request))).toEqual([60, 'zero-ttl']);
   });
 
   it('leaves errors, temporary redirects and TTLs of the route alone', () => {
@@ -134,7 +138,7 @@ describe('minTtlSeconds', () => {
   });
 
   it('applies after a 304 or a HEAD, unless the origin may have confirmed it for one user', () => {
-    const before = stored({}, 'public, s-maxage=0 | etag: "1"');
+    const before = stored(MIN, 'public, s-maxage=0 | etag: "1"');
     const ttlsAfter = (request: string) => {
       const response = {
         fields: fieldsOf('etag: "1"'),
@@ -146,13 +150,13 @@ describe('minTtlSeconds', () => {
         evaluateHeadResponse(before, 0, { ...response, status: 200 }, policyOf(MIN)),
       ];
       return renewals.map((renewal) =>
-        'stored' in renewal ? useAfter(0, renewal.stored, MIN) : renewal.type,
+        'keepMs' in renewal && renewal.keepMs > 0 ? useAfter(0, renewal.stored, MIN) : 'not renewed',
       );
     };
     expect(['', COOKIE, PASSWORD].map(ttlsAfter)).toEqual([
       [60, 60],
-      ['personal', 'personal'],
-      ['personal', 'personal'],
+      ['not renewed', 'not renewed'],
+      ['not renewed', 'not renewed'],
     ]);
   });
 

@@ -11,9 +11,10 @@ const HEADINGS = readFileSync('docs/reference/upgrading.md', 'utf8')
   .toArray();
 
 /** Each step as its section and subjects. The pool `other` needs no step. */
-function stepsOf(pools: Record<string, object>): string[] {
+function stepsOf(pools: Record<string, object>, routeDefaults = {}): string[] {
   const parsed = parseConfig({
     pools: { ...pools, other: { backends: [A, B] } },
+    routeDefaults,
     routes: [{ id: 'site', pool: 'web' }],
   });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.errors));
@@ -50,4 +51,15 @@ it.each([
   [1, []],
 ])('with a deviation of %i, lists %j', (deviation, steps) => {
   expect(stepsOf({ web: { backends: [A, B], outlier: { deviation } } })).toEqual(steps);
+});
+
+it.each([
+  [{ enabled: true }, 2],
+  [{ enabled: true, heuristics: false }, 1],
+  [{ enabled: true, defaultTtlSeconds: 60 }, 1],
+  [{ enabled: true, requestDirectives: false }, 1],
+  [{ enabled: true, heuristics: true, requestDirectives: true }, 0],
+  [{ enabled: false }, 0],
+])('for a route with the cache %j, lists %i steps', (cache, count) => {
+  expect(stepsOf({ web: { backends: [A] } }, { cache })).toEqual(Array(count).fill('caching: route site'));
 });

@@ -74,7 +74,6 @@ describe('PlatformCache', () => {
     dateAt: 2,
     bornAt: 2,
     freshUntilAt: 1e15,
-    alwaysValidate: false,
     neverStale: false,
     servesAuthorized: false,
     staleWhileRevalidateSeconds: null,

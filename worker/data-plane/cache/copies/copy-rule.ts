@@ -33,9 +33,9 @@ export function validityOf({ copyFreshness }: Edge, source: CopySource, expiresA
   return { source, expiresAt, renewedUntil: () => copyFreshness.usableUntil(source) };
 }
 
-/** The end of a response's TTL and stale window, by the times that it states; 0 if no copy of it could be served. */
+/** The end of a response's TTL and stale window, by the times that it states. */
 export function lifetimeEndOf({ route }: RequestContext, stored: StoredResponse): number {
-  return stored.alwaysValidate ? 0 : stored.freshUntilAt + staleWindowMs(stored, route.cache);
+  return stored.freshUntilAt + staleWindowMs(stored, route.cache);
 }
 
 export function keepSecondsOf(

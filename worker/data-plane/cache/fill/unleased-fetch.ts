@@ -51,7 +51,7 @@ export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginRes
   const outage = isBypass ? miss.outage : undefined;
   const decision = outage ? supersedeCopies(ctx, outage, exchange) : decideStorable(exchange, route.cache);
   const stored = decision.type === 'storable' ? decision.stored : null;
-  const isFresh = stored !== null && !stored.alwaysValidate && stored.freshUntilAt > receivedAt;
+  const isFresh = stored !== null && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
   const isAsRequested = !stored?.part || (response.bodyBytes !== null && canServe(stored, ctx, receivedAt));
   const isReusable = isFresh && fits && isAsRequested;

@@ -233,14 +233,15 @@ function learnFromMiss(query: ShardQuery, waiter: Waiter, { found }: ShardMiss):
   };
 }
 
-const OWN_REASONS = new Set(['no-cache', 'personal', 'request-min-fresh']);
 const PLAIN_REASONS = new Set(['uri-miss', 'vary-miss', 'stale']);
 
 /** False if another request's fetch would not spare this one its own. */
 function isWorthWaitingFor(ctx: RequestContext, { reason, stale }: CacheForward): boolean {
   if (ctx.method === 'HEAD') return stale === null && PLAIN_REASONS.has(reason);
   if (stale !== null && stale.stored.freshUntilAt <= stale.stored.receivedAt) return false;
-  return isPartialRequest(ctx) ? holdsLease(ctx) && PLAIN_REASONS.has(reason) : !OWN_REASONS.has(reason);
+  return isPartialRequest(ctx)
+    ? holdsLease(ctx) && PLAIN_REASONS.has(reason)
+    : reason !== 'request-min-fresh';
 }
 
 function staleUseOf(ctx: RequestContext, { stale, part, forward }: CacheForward, { failedPool }: Lookup) {
