@@ -7,7 +7,7 @@ import type { World } from './test/support/product/product.ts';
 import { ByRecordedTime } from './test/support/runner/by-recorded-time.ts';
 import { ShortReporter } from './test/support/runner/short-reporter.ts';
 import { testWorkers as maxWorkers } from './test/support/runner/test-workers.ts';
-import { SMOKE_FILES, TIERS } from './test/support/runner/tiers.ts';
+import { ON_CLOUDFLARE_IN_CI, SMOKE_FILES, TIERS } from './test/support/runner/tiers.ts';
 
 // A busy machine is no failure: these limits only end what hangs.
 const timeouts = { testTimeout: 600_000, hookTimeout: 600_000, expect: { poll: { timeout: 120_000 } } };
@@ -19,16 +19,16 @@ const env = { NODE_COMPILE_CACHE: fileURLToPath(new URL('node_modules/.cache/nod
 const experimental = { viteModuleRunner: false, nodeLoader: false };
 
 /**
- * End-to-end files that run once more as on Cloudflare's network: as slow tests those that found the most there for
- * their time, with `--mode whole` all whose product is started by `startProduct` in the world of the project.
+ * End-to-end files that also run as on Cloudflare's network: those that found the most there for their time, and with
+ * `--mode whole` all whose product is started by `startProduct` in the world of the project. CI runs each in one world.
  * Not `kill-backend`: the network emulation would take the processor that its load needs.
  */
 const ON_CLOUDFLARE = [
-  'cache/{attacks,basics,coalescing,cookies,crawls,memory,moves,outage*,purges,ranges}',
-  'cache/{sharing,sliced-streams,transparency,variants,waits,withdrawn}',
+  ...ON_CLOUDFLARE_IN_CI,
+  'cache/{basics,coalescing,memory,outage-grace,variants,withdrawn}',
   'http/forwarding',
-  'load-balancing/{attempts,failover}',
-  'site-rules/{access-isolation,access-rules,basics}',
+  'load-balancing/failover',
+  'site-rules/{access-rules,basics}',
 ];
 const ALL_ON_CLOUDFLARE = [
   ...ON_CLOUDFLARE,
@@ -58,10 +58,7 @@ const endToEnd = (
     env: { ...env, ROUNDEL_TEST_WORLD: world },
     experimental,
     globalSetup: 'test/support/runner/warm-up.ts',
-    setupFiles: [
-      'test/support/runner/short-keep-alive.ts',
-      ...(world === 'cloudflare' ? ['test/support/runner/slow-file.ts'] : []),
-    ],
+    setupFiles: ['test/support/runner/short-keep-alive.ts', 'test/support/runner/tag-by-world.ts'],
     // The fast ones mostly wait. The slow ones compute, and too many at once run into the product's own deadlines.
     maxWorkers: ['test', 'smoke', 'integration'].includes(mode) ? Math.max(6, maxWorkers) : maxWorkers,
     // Behind all others, so that nothing that computes disturbs their clocks.

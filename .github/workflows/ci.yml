@@ -11,15 +11,15 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
+  # This leaves out the tests tagged `release`, which `npm run test:release` runs.
   test:
     strategy:
       fail-fast: false
       matrix:
         arguments:
           - quick virtual-time
-          - integration slow --shard=1/3
-          - integration slow --shard=2/3
-          - integration slow --shard=3/3
+          - integration slow --shard=1/2
+          - integration slow --shard=2/2
           - cluster
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -18,6 +18,7 @@ import { behindHaproxy, errorsAt, page, probe, roundel, SLOWLY } from '../suppor
 import { type Confirmed, checkPromise, PROMISE_MS, type Seen } from '../support/five-second-promise.ts';
 import { startWebhookReceiver } from '../support/origins/webhook-receiver.ts';
 import { programPath } from '../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 import { outlast, waitUntil } from '../support/wait-until.ts';
 
 const BOUND_MS = 5_000;
@@ -177,59 +178,71 @@ it.concurrent('takes out only the server without the configuration when two lose
   await front.expectNoFailedPage();
 });
 
-it.concurrent('leaves a server ready when the only one with the configuration is stopped', async (context) => {
-  const { cluster, first, second, servers } = await startPair('last', context);
-  const front = await behindHaproxy(servers, context);
-  cluster.cutFromPeers(first);
-  await waitUntil(() => !front.isUp(second));
-  await first.stop();
-  await waitUntil(() => front.isUp(second));
-  await front.expectNoFailedPage();
-});
+it.concurrent(
+  'leaves a server ready when the only one with the configuration is stopped',
+  FOR_RELEASE,
+  async (context) => {
+    const { cluster, first, second, servers } = await startPair('last', context);
+    const front = await behindHaproxy(servers, context);
+    cluster.cutFromPeers(first);
+    await waitUntil(() => !front.isUp(second));
+    await first.stop();
+    await waitUntil(() => front.isUp(second));
+    await front.expectNoFailedPage();
+  },
+);
 
-it.concurrent('serves through the backup lines when HAProxy reaches no ready server', async (context) => {
-  const { cluster, first, second } = await startPair('fail-open', context);
-  const front = await behindHaproxy([second], context, { failsOpen: true });
-  const withoutBackups = await behindHaproxy([second], context);
-  cluster.cutFromPeers(first);
-  await waitUntil(() => !front.isUp(second) && !withoutBackups.isUp(second));
-  context.expect(await statusesOf(withoutBackups, '/page/new')).toEqual([503]);
-  context.expect(await statusesOf(front, '/page/new')).toEqual([200]);
-  await front.expectNoFailedPage();
-});
+it.concurrent(
+  'serves through the backup lines when HAProxy reaches no ready server',
+  FOR_RELEASE,
+  async (context) => {
+    const { cluster, first, second } = await startPair('fail-open', context);
+    const front = await behindHaproxy([second], context, { failsOpen: true });
+    const withoutBackups = await behindHaproxy([second], context);
+    cluster.cutFromPeers(first);
+    await waitUntil(() => !front.isUp(second) && !withoutBackups.isUp(second));
+    context.expect(await statusesOf(withoutBackups, '/page/new')).toEqual([503]);
+    context.expect(await statusesOf(front, '/page/new')).toEqual([200]);
+    await front.expectNoFailedPage();
+  },
+);
 
-it.concurrent('names a dead server until it returns, also under another address', async (context) => {
-  const { expect, onTestFinished } = context;
-  const { first, second, servers, alertsOf } = await startPair('takeover', context);
-  const { name } = first;
-  await first.kill();
-  const front = await behindHaproxy(servers, context);
-  await waitUntil(async () => (await errorsAt(second)).includes(`${name} does not`), SLOWLY);
-  const gauge = `roundel_cluster_peer_up{server="${second.name}",peer="${name}"} 0`;
-  await waitUntil(async () => (await second.running.api.metrics()).includes(gauge), SLOWLY);
-  await waitUntil(() => alertsOf('server-unreachable', 'began').includes(name));
-  const browser = await startBrowser();
-  onTestFinished(() => browser.close());
-  const tab = await browser.newPage();
-  tab.setDefaultTimeout(120_000);
-  await tab.goto(second.running.dashboardUrl);
-  await tab.getByLabel('Token').fill(SECRETS.ROUNDEL_ADMIN_TOKEN);
-  await tab.getByRole('button', { name: 'Sign in', exact: true }).click();
-  await tab.getByText(`Server ${name} is unreachable`).first().waitFor();
-  await tab.getByText(/^ ?Bucket s3:\S+ is reachable/).waitFor();
-  await browser.close();
+it.concurrent(
+  'names a dead server until it returns, also under another address',
+  FOR_RELEASE,
+  async (context) => {
+    const { expect, onTestFinished } = context;
+    const { first, second, servers, alertsOf } = await startPair('takeover', context);
+    const { name } = first;
+    await first.kill();
+    const front = await behindHaproxy(servers, context);
+    await waitUntil(async () => (await errorsAt(second)).includes(`${name} does not`), SLOWLY);
+    const gauge = `roundel_cluster_peer_up{server="${second.name}",peer="${name}"} 0`;
+    await waitUntil(async () => (await second.running.api.metrics()).includes(gauge), SLOWLY);
+    await waitUntil(() => alertsOf('server-unreachable', 'began').includes(name));
+    const browser = await startBrowser();
+    onTestFinished(() => browser.close());
+    const tab = await browser.newPage();
+    tab.setDefaultTimeout(120_000);
+    await tab.goto(second.running.dashboardUrl);
+    await tab.getByLabel('Token').fill(SECRETS.ROUNDEL_ADMIN_TOKEN);
+    await tab.getByRole('button', { name: 'Sign in', exact: true }).click();
+    await tab.getByText(`Server ${name} is unreachable`).first().waitFor();
+    await tab.getByText(/^ ?Bucket s3:\S+ is reachable/).waitFor();
+    await browser.close();
 
-  const moved = `127.0.0.1:${await reservePort()}`;
-  await first.start({ args: ['--cluster-address', moved, '--cluster-advertise', moved] });
-  const listed = async () =>
-    (await second.running.api.status()).cluster?.servers.map(({ address }) => address);
-  await waitUntil(async () => (await listed())?.includes(name) === false, SLOWLY);
-  await waitUntil(async () => !(await errorsAt(second)).includes(name), SLOWLY);
-  expect(await listed()).toHaveLength(2);
-  // The survivor has passed its probe throughout the takeover.
-  expect(front.downsOf(second)).toEqual([]);
-  await front.expectNoFailedPage();
-});
+    const moved = `127.0.0.1:${await reservePort()}`;
+    await first.start({ args: ['--cluster-address', moved, '--cluster-advertise', moved] });
+    const listed = async () =>
+      (await second.running.api.status()).cluster?.servers.map(({ address }) => address);
+    await waitUntil(async () => (await listed())?.includes(name) === false, SLOWLY);
+    await waitUntil(async () => !(await errorsAt(second)).includes(name), SLOWLY);
+    expect(await listed()).toHaveLength(2);
+    // The survivor has passed its probe throughout the takeover.
+    expect(front.downsOf(second)).toEqual([]);
+    await front.expectNoFailedPage();
+  },
+);
 
 it.concurrent('stays ready without the bucket, unless another server has it', async (context) => {
   const { expect } = context;
@@ -329,26 +342,30 @@ it.concurrent('keeps its routes when the store returns empty, until a restore', 
   await front.expectNoFailedPage();
 });
 
-it.concurrent('keeps its routes under a lifecycle rule, and applies a reload on all servers', async (context) => {
-  const { expect } = context;
-  const { second, servers, closing } = await startPair('expired', context);
-  const front = await behindHaproxy(servers, context);
-  // The leases and the objects' latest writes are too new for the rule.
-  await deleteObjects(store, 'expired/', (key) => !/\/(nodes|log)\//.test(key));
-  for (const server of servers)
-    await waitUntil(async () => (await errorsAt(server)).includes('has lost'), SLOWLY);
-  // The first server may still run the Directory that the bucket has forgotten.
-  await waitUntil(async () => (await second.running.api.config()).version > 1_000, SLOWLY);
-  writeFileSync(join(second.stateDir, 'config.json'), JSON.stringify(closing('/staff')));
-  await waitUntil(async () => (await roundel(second, 'reload')).stdout.includes('is in use'), SLOWLY);
-  for (const { running } of servers)
-    await waitUntil(async () => (await page(running, '/staff')).status === 403);
-  // A reload brings back no key, and only a reset says that they may read as missing.
-  await expectKeysLost(second, expect);
-  const shards = await second.running.api.shards();
-  for (const { id } of shards.filter(({ holds }) => holds !== 'responses'))
-    await roundel(second, 'shards', 'rebirth', `${id}`, '--lose-data');
-  await waitUntil(() => write(second.running, 'again'), SLOWLY);
-  expect(servers.flatMap(front.downsOf)).toEqual([]);
-  await front.expectNoFailedPage();
-});
+it.concurrent(
+  'keeps its routes under a lifecycle rule, and applies a reload on all servers',
+  FOR_RELEASE,
+  async (context) => {
+    const { expect } = context;
+    const { second, servers, closing } = await startPair('expired', context);
+    const front = await behindHaproxy(servers, context);
+    // The leases and the objects' latest writes are too new for the rule.
+    await deleteObjects(store, 'expired/', (key) => !/\/(nodes|log)\//.test(key));
+    for (const server of servers)
+      await waitUntil(async () => (await errorsAt(server)).includes('has lost'), SLOWLY);
+    // The first server may still run the Directory that the bucket has forgotten.
+    await waitUntil(async () => (await second.running.api.config()).version > 1_000, SLOWLY);
+    writeFileSync(join(second.stateDir, 'config.json'), JSON.stringify(closing('/staff')));
+    await waitUntil(async () => (await roundel(second, 'reload')).stdout.includes('is in use'), SLOWLY);
+    for (const { running } of servers)
+      await waitUntil(async () => (await page(running, '/staff')).status === 403);
+    // A reload brings back no key, and only a reset says that they may read as missing.
+    await expectKeysLost(second, expect);
+    const shards = await second.running.api.shards();
+    for (const { id } of shards.filter(({ holds }) => holds !== 'responses'))
+      await roundel(second, 'shards', 'rebirth', `${id}`, '--lose-data');
+    await waitUntil(() => write(second.running, 'again'), SLOWLY);
+    expect(servers.flatMap(front.downsOf)).toEqual([]);
+    await front.expectNoFailedPage();
+  },
+);

@@ -12,8 +12,9 @@ import { storeVariables } from '../../tools/bench/torture/cluster/store.ts';
 import { blocksIn, readDoc } from '../clients/applications/manual.ts';
 import { endAllStarts, runStart } from '../support/local/start-command.ts';
 import { programPath } from '../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 
-it('runs three servers, adds a machine, and moves their data to a single server', async () => {
+it('runs three servers, adds a machine, and moves their data to a single server', FOR_RELEASE, async () => {
   const [folder, site] = [temporaryFolder('guide'), await startSite()];
   onTestFinished(() => endAllStarts().then(site.close));
   writeFileSync(join(folder, 'roundel.json'), JSON.stringify(site.config));

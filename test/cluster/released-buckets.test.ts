@@ -9,8 +9,15 @@ import { loadBucket } from '../states/bucket-archive.ts';
 import { CLUSTERS, heldBy, STATES, testsOfHeldState } from '../states/held-tests.ts';
 import type { AdminInit } from '../support/product/product.ts';
 import { programPath } from '../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 
-describe.each(CLUSTERS)('the bucket %s', (name) => {
+/** CI opens each storage format once. It leaves out these buckets, whose format another one has too. */
+const OF_REPEATED_FORMAT = ['v0.7.0-cluster', 'v0.8.0-cluster'];
+
+for (const name of CLUSTERS)
+  describe(`the bucket ${name}`, OF_REPEATED_FORMAT.includes(name) ? FOR_RELEASE : {}, () => testsOf(name));
+
+function testsOf(name: string): void {
   let store: Store;
   let cluster: Cluster;
 
@@ -31,4 +38,4 @@ describe.each(CLUSTERS)('the bucket %s', (name) => {
     return { url, api, admin: (path: string, init?: AdminInit) => api.send(path, init as CallOptions) };
   };
   testsOfHeldState(heldBy(name), product, { isCluster: true });
-});
+}

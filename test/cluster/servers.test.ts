@@ -18,6 +18,7 @@ import { behindHaproxy, page, roundel, SLOWLY } from '../support/cluster/cluster
 import { startFileOrigin } from '../support/origins/file-origin.ts';
 import { startLocalServer } from '../support/origins/local-server.ts';
 import { programPath } from '../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 import { LONG_TIMEOUTS, outlast, waitUntil } from '../support/wait-until.ts';
 
 const BOUND_MS = 5_000;
@@ -218,24 +219,28 @@ it('fails no page at a stop, finishes a request in flight, and keeps a watch on 
   await front.expectNoFailedPage();
 });
 
-it('undoes no reload when a server returns with an old file, or gets SIGUSR2', async (context) => {
-  const front = await behindHaproxy(cluster.servers, context, { pauseMs: 5 });
-  const routes = [
-    { id: 'closed', match: { paths: ['/secret'] }, respond: { status: 403 } },
-    ...(config.routes ?? []),
-  ];
-  writeFileSync(join(a.stateDir, 'config.json'), JSON.stringify({ ...config, routes }));
-  await roundel(a, 'reload');
-  expect((await page(c.running, '/secret')).status).toBe(403);
-  const { version } = await a.running.api.config();
-  await c.stop();
-  await c.start();
-  expect(c.running.stderr()).toContain('the running configuration differs from');
-  process.kill(c.running.pid, 'SIGUSR2');
-  await waitUntil(() => /SIGUSR2|reloaded/.test(c.running.stderr()));
-  expect([(await a.running.api.config()).version, (await page(c.running, '/secret')).status]).toEqual([
-    version,
-    403,
-  ]);
-  await front.expectNoFailedPage();
-});
+it(
+  'undoes no reload when a server returns with an old file, or gets SIGUSR2',
+  FOR_RELEASE,
+  async (context) => {
+    const front = await behindHaproxy(cluster.servers, context, { pauseMs: 5 });
+    const routes = [
+      { id: 'closed', match: { paths: ['/secret'] }, respond: { status: 403 } },
+      ...(config.routes ?? []),
+    ];
+    writeFileSync(join(a.stateDir, 'config.json'), JSON.stringify({ ...config, routes }));
+    await roundel(a, 'reload');
+    expect((await page(c.running, '/secret')).status).toBe(403);
+    const { version } = await a.running.api.config();
+    await c.stop();
+    await c.start();
+    expect(c.running.stderr()).toContain('the running configuration differs from');
+    process.kill(c.running.pid, 'SIGUSR2');
+    await waitUntil(() => /SIGUSR2|reloaded/.test(c.running.stderr()));
+    expect([(await a.running.api.config()).version, (await page(c.running, '/secret')).status]).toEqual([
+      version,
+      403,
+    ]);
+    await front.expectNoFailedPage();
+  },
+);

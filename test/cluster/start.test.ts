@@ -20,6 +20,7 @@ import { openConnection } from '../support/local/service.ts';
 import { endAllStarts, runStart, type StartCommand } from '../support/local/start-command.ts';
 import { listen, startLocalServer } from '../support/origins/local-server.ts';
 import { programPath } from '../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 import { waitUntil } from '../support/wait-until.ts';
 
 const EXPIRED_TOKEN = '<Error><Code>ExpiredToken</Code></Error>';
@@ -92,7 +93,7 @@ it('names a cluster address that is in use', async () => {
   expect(await refusalOf(await startServer({ address }))).toMatch(/in use.*--cluster-address/);
 });
 
-it('names a certificate that is not trusted, and takes SSL_CERT_FILE', async () => {
+it('names a certificate that is not trusted, and takes SSL_CERT_FILE', FOR_RELEASE, async () => {
   const [key = '', cert = ''] = ['key', 'cert'].map((name) => join(temporaryFolder('tls'), name));
   const extensions = ['subjectAltName=IP:127.0.0.1', 'basicConstraints=CA:FALSE'].flatMap((one) => [
     '-addext',
@@ -143,26 +144,30 @@ it("refuses a cluster's state directory to a single server, and to another clust
   expect(await refusalOf(await startServer({ state }))).toContain(bucket);
 });
 
-it('refuses another key than a running server has, and takes it once that has died', async () => {
-  const bucket = newBucket();
-  const env = { ROUNDEL_CLUSTER_KEY: 'another-key-'.repeat(4) };
-  const first = await startServer({ bucket });
-  const cli = await cliOf(first);
-  expect(await refusalOf(await startServer({ bucket, env }))).toContain('ROUNDEL_CLUSTER_KEY differs');
-  expect(await cli('kv', 'put', 'shop', 'kept', 'yes')).toMatchObject({ status: 0 });
-  first.signalGroup('SIGKILL');
-  const next = await cliOf(await startServer({ bucket, env }));
-  await waitUntil(async () => (await next('kv', 'get', 'shop', 'kept')).stdout.includes('yes'));
-});
+it(
+  'refuses another key than a running server has, and takes it once that has died',
+  FOR_RELEASE,
+  async () => {
+    const bucket = newBucket();
+    const env = { ROUNDEL_CLUSTER_KEY: 'another-key-'.repeat(4) };
+    const first = await startServer({ bucket });
+    const cli = await cliOf(first);
+    expect(await refusalOf(await startServer({ bucket, env }))).toContain('ROUNDEL_CLUSTER_KEY differs');
+    expect(await cli('kv', 'put', 'shop', 'kept', 'yes')).toMatchObject({ status: 0 });
+    first.signalGroup('SIGKILL');
+    const next = await cliOf(await startServer({ bucket, env }));
+    await waitUntil(async () => (await next('kv', 'get', 'shop', 'kept')).stdout.includes('yes'));
+  },
+);
 
-it('refuses the name of a running server', async () => {
+it('refuses the name of a running server', FOR_RELEASE, async () => {
   const [bucket, address] = [newBucket(), `127.0.0.1:${await reservePort()}`];
   await (await startServer({ bucket, address })).ready();
   const twin = await startServer({ bucket, flags: ['--cluster-advertise', address] });
   expect(await refusalOf(twin)).toContain(`Another server runs at ${address}`);
 });
 
-it('refuses a store that lacks the cluster which it has joined', async () => {
+it('refuses a store that lacks the cluster which it has joined', FOR_RELEASE, async () => {
   const other = await startStore(programPath('minio'));
   onTestFinished(() => other.stop());
   const again = { bucket: newBucket(), state: temporaryFolder('state') };
@@ -196,47 +201,51 @@ it('warns of another token, and keeps its secrets out of its output, arguments a
   expect([...secrets, ...controls].filter((text) => shown.includes(text))).toEqual(controls);
 });
 
-it('names a wrong clock and an expired token, and waits if it has joined before, but not with a wrong credential', async () => {
-  let fault: 'clock' | 'token' | 'down' | null = null;
-  const proxy = await startLocalServer((incoming, response) => {
-    if (fault === 'down') return void response.destroy();
-    if (fault === 'token') return void response.writeHead(400).end(EXPIRED_TOKEN);
-    const { method, url: path, headers } = incoming;
-    const forwarded = request({ host: '127.0.0.1', port: store.port, method, path, headers }, (reply) => {
-      const shift = fault === 'clock' && { date: new Date(Date.now() + 600_000).toUTCString() };
-      reply.pipe(response.writeHead(reply.statusCode ?? 502, { ...reply.headers, ...shift }));
+it(
+  'names a wrong clock and an expired token, and waits if it has joined before, but not with a wrong credential',
+  FOR_RELEASE,
+  async () => {
+    let fault: 'clock' | 'token' | 'down' | null = null;
+    const proxy = await startLocalServer((incoming, response) => {
+      if (fault === 'down') return void response.destroy();
+      if (fault === 'token') return void response.writeHead(400).end(EXPIRED_TOKEN);
+      const { method, url: path, headers } = incoming;
+      const forwarded = request({ host: '127.0.0.1', port: store.port, method, path, headers }, (reply) => {
+        const shift = fault === 'clock' && { date: new Date(Date.now() + 600_000).toUTCString() };
+        reply.pipe(response.writeHead(reply.statusCode ?? 502, { ...reply.headers, ...shift }));
+      });
+      incoming.pipe(forwarded.on('error', () => response.destroy()));
     });
-    incoming.pipe(forwarded.on('error', () => response.destroy()));
-  });
-  onTestFinished(proxy.stop);
-  const again = {
-    bucket: newBucket(),
-    state: temporaryFolder('state'),
-    env: storeVariables(new URL(proxy.url).host),
-  };
-  const first = await startServer(again);
-  const cli = await cliOf(first);
-  fault = 'clock';
-  await waitUntil(async () => /cannot use the bucket: .*clock/.test((await cli('status')).stdout), SLOWLY);
-  fault = 'token';
-  await waitUntil(
-    async () => /cannot use the bucket: .*token has expired/.test((await cli('status')).stdout),
-    SLOWLY,
-  );
-  await stopAtOnce(first);
-  fault = null;
-  const env = { ...again.env, AWS_ACCESS_KEY_ID: 'nobody' };
-  expect(await refusalOf(await startServer({ ...again, env }))).toContain('InvalidAccessKeyId');
-  fault = 'down';
-  const second = await startServer(again);
-  await waitUntil(() => /AWS_ENDPOINT_URL_S3.*keeps trying/.test(second.stderr()));
-  fault = 'clock';
-  await waitUntil(() => /clock.*keeps trying/.test(second.stderr()));
-  fault = null;
-  await second.ready();
-});
+    onTestFinished(proxy.stop);
+    const again = {
+      bucket: newBucket(),
+      state: temporaryFolder('state'),
+      env: storeVariables(new URL(proxy.url).host),
+    };
+    const first = await startServer(again);
+    const cli = await cliOf(first);
+    fault = 'clock';
+    await waitUntil(async () => /cannot use the bucket: .*clock/.test((await cli('status')).stdout), SLOWLY);
+    fault = 'token';
+    await waitUntil(
+      async () => /cannot use the bucket: .*token has expired/.test((await cli('status')).stdout),
+      SLOWLY,
+    );
+    await stopAtOnce(first);
+    fault = null;
+    const env = { ...again.env, AWS_ACCESS_KEY_ID: 'nobody' };
+    expect(await refusalOf(await startServer({ ...again, env }))).toContain('InvalidAccessKeyId');
+    fault = 'down';
+    const second = await startServer(again);
+    await waitUntil(() => /AWS_ENDPOINT_URL_S3.*keeps trying/.test(second.stderr()));
+    fault = 'clock';
+    await waitUntil(() => /clock.*keeps trying/.test(second.stderr()));
+    fault = null;
+    await second.ready();
+  },
+);
 
-it('fails its readiness probe while it is full, and passes it again afterwards', async () => {
+it('fails its readiness probe while it is full, and passes it again afterwards', FOR_RELEASE, async () => {
   const preload = new URL('../support/local/small-memory.mjs', import.meta.url);
   const server = await startServer({ env: { NODE_OPTIONS: `--import=${preload}`, TEST_MEMORY_BYTES: '1' } });
   const port = Number(new URL((await server.ready()).url).port);

@@ -4,6 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { FOR_RELEASE } from '../support/runner/tiers.ts';
 
 const main = fileURLToPath(new URL('../../tools/simulate/main.ts', import.meta.url));
 const simulate = (...args: string[]) =>
@@ -24,19 +25,27 @@ interface ProfileResult {
 }
 
 /** A thousand runs of each profile meet every fault in every phase, with as many client operations as are listed below. */
+const WHOLE_SEEDS = 1_000;
 const isWhole = process.env.ROUNDEL_TEST_CAMPAIGN === 'whole';
 
-describe('the simulator', () => {
+// CI plays the first fifth of the seeds, and at least ten, since not every run meets what its profile is about.
+describe('a short campaign of the simulator', () => testCampaign((seeds) => Math.max(10, seeds / 5)));
+describe('a campaign of the simulator', FOR_RELEASE, () =>
+  testCampaign((seeds) => (isWhole ? WHOLE_SEEDS : seeds)),
+);
+
+function testCampaign(seedsOf: (usual: number) => number): void {
   it('finds no violation in the profile overload', { timeout: 600_000 }, () => {
-    const { stdout } = simulate('--profile', 'overload', '--seeds', '300', '--ops', '400', '--json');
-    expect(JSON.parse(stdout).profiles).toMatchObject([{ seeds: 300, violations: [] }]);
+    const seeds = seedsOf(300);
+    const { stdout } = simulate('--profile', 'overload', '--seeds', String(seeds), '--ops', '400', '--json');
+    expect(JSON.parse(stdout).profiles).toMatchObject([{ seeds, violations: [] }]);
   });
 
   it.each([
-    ['core', isWhole ? 1_000 : 400, 80],
-    ['invalidation', isWhole ? 1_000 : 300, 120],
-    ['locks', isWhole ? 1_000 : 150, 120],
-    ['only-copy', isWhole ? 1_000 : 400, 60],
+    ['core', seedsOf(400), 80],
+    ['invalidation', seedsOf(300), 120],
+    ['locks', seedsOf(150), 120],
+    ['only-copy', seedsOf(400), 60],
   ])(
     'finds no violation in the profile %s within %i seeds',
     {
@@ -52,7 +61,7 @@ describe('the simulator', () => {
       expect(profiles).toMatchObject([{ profile, seeds, violations: [] }]);
       const { operations, acknowledgedWrites, openWrites, reads, joins, lives, missing } =
         profiles[0] as ProfileResult;
-      if (isWhole) expect(missing).toEqual([]);
+      if (seeds >= WHOLE_SEEDS) expect(missing).toEqual([]);
       // A run in which nothing happens proves nothing. In quiet phases, clients read more than the configured number of
       // times.
       expect(operations).toBeGreaterThanOrEqual(seeds * runOperations);
@@ -69,16 +78,18 @@ describe('the simulator', () => {
     ['growth', 'resize published'],
     ['transactions', 'commit logged'],
   ])('finds no violation in the profile %s', { timeout: 3_600_000 }, (profile, essence) => {
-    const seeds = isWhole ? 1_000 : 25;
+    const seeds = seedsOf(25);
     const { status, stdout, stderr } = simulate('--profile', profile, '--seeds', String(seeds), '--json');
     expect(stdout, stderr).not.toBe('');
     const [result] = JSON.parse(stdout).profiles as readonly ProfileResult[];
-    expect(result).toMatchObject({ seeds, violations: [], ...(isWhole && { missing: [] }) });
+    expect(result).toMatchObject({ seeds, violations: [], ...(seeds >= WHOLE_SEEDS && { missing: [] }) });
     expect(result?.met[essence]).toBeGreaterThan(seeds / 3);
     expect(result?.acknowledgedWrites).toBeGreaterThan(10 * seeds);
     expect(status).toBe(0);
   });
+}
 
+describe('the simulator', () => {
   it('plays a seed of the sharded world in the same way alone and after others', () => {
     const resultOf = (...args: string[]) =>
       JSON.parse(simulate('--profile', 'growth', '--json', ...args).stdout).profiles[0];

@@ -1,6 +1,7 @@
 // Seeded orders of an operator's steps, with real commands and processes. ROUNDEL_TEST_RELEASES lists installed checkouts
 // of earlier releases, separated as in PATH, to upgrade from.
 // @module-tag slow
+// @module-tag release
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -19,6 +19,7 @@ import { type Product, startProduct } from '../../support/product/product.ts';
 import { startConsul, startDnsmasq } from '../../support/programs/name-servers.ts';
 import { needs } from '../../support/programs/program-path.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const CONFIG_MS = 2_000;
@@ -309,7 +310,7 @@ describe('with dnsmasq', needs('dnsmasq'), () => {
   });
 
   it('believes a name without records only after 30 s, while the monitor hibernates in between', {
-    tags: 'slow',
+    ...FOR_RELEASE,
     timeout: 300_000,
   }, async () => {
     const [a, spare] = [await startBackend(), await startBackend()];
@@ -675,7 +676,7 @@ describe('with keys', () => {
 
   it('shows discovered backends in the dashboard and counts them in its outage warning, without the actions for configured backends', {
     ...needs('chromium'),
-    tags: 'slow',
+    ...FOR_RELEASE,
   }, async () => {
     const [a, fixed] = [await startBackend(), await startBackend()];
     const pool = await configure((name) => ({

@@ -18,6 +18,7 @@ import { openEvents } from '../../support/clients/event-stream.ts';
 import { listen } from '../../support/origins/local-server.ts';
 import { TEST_ENTRY } from '../../support/product/bundles.ts';
 import { type Product, type ProductOptions, startProduct } from '../../support/product/product.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-export-'));
@@ -577,7 +578,7 @@ describe('a shard that has lost its majority', { tags: 'slow' }, () => {
   });
 });
 
-describe.each(['97c10e5', 'fda9bbf', 'a6631618'])('the state of release %s', (release) => {
+describe.each(['97c10e5', 'fda9bbf', 'a6631618'])('the state of release %s', FOR_RELEASE, (release) => {
   it('moves to a new deployment, without its cached responses', async () => {
     const states = join(repository, 'test/states', release);
     const held = JSON.parse(readFileSync(join(states, 'held.json'), 'utf8')) as HeldState;

@@ -9,6 +9,7 @@ import { objectId } from '../../../local/workerd/stored-objects.ts';
 import { kvPath } from '../../../worker/api/client.ts';
 import { roundelAt } from '../../support/local/roundel-command.ts';
 import { startProduct } from '../../support/product/product.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** 3.6 s. */
@@ -90,22 +91,26 @@ it('stays through lost objects and failed or partial restores, until its own res
   expect((await api.status()).backup?.last?.pairs).toBe(1);
 });
 
-it('is held after a reset with `keep` but not after that of a cache shard, and can be released', async (context) => {
-  const { expect } = context;
-  const { api, files, rotate, good, roundel } = await backedUp(context);
-  await api.resetShard(1, { force: true });
-  await expect(api.releaseBackup(good)).rejects.toMatchObject({ code: 'not-found' });
-  await api.resetShard(0, { force: true, keep: true });
-  await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
-  await rotate();
-  expect(files()).toContain(good);
-  expect((await api.status()).heldBackups).toMatchObject([{ file: good, shard: 0, isKept: true }]);
-  expect((await roundel('backups', 'held')).stdout).toContain(good);
+it(
+  'is held after a reset with `keep` but not after that of a cache shard, and can be released',
+  FOR_RELEASE,
+  async (context) => {
+    const { expect } = context;
+    const { api, files, rotate, good, roundel } = await backedUp(context);
+    await api.resetShard(1, { force: true });
+    await expect(api.releaseBackup(good)).rejects.toMatchObject({ code: 'not-found' });
+    await api.resetShard(0, { force: true, keep: true });
+    await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
+    await rotate();
+    expect(files()).toContain(good);
+    expect((await api.status()).heldBackups).toMatchObject([{ file: good, shard: 0, isKept: true }]);
+    expect((await roundel('backups', 'held')).stdout).toContain(good);
 
-  expect(await roundel('backups', 'release', good)).toMatchObject({ status: 0 });
-  expect(await api.status()).not.toHaveProperty('heldBackups');
-  await waitUntil(() => !files().includes(good), SLOW_POLL);
-});
+    expect(await roundel('backups', 'release', good)).toMatchObject({ status: 0 });
+    expect(await api.status()).not.toHaveProperty('heldBackups');
+    await waitUntil(() => !files().includes(good), SLOW_POLL);
+  },
+);
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key-${i}`);
 
@@ -203,32 +208,36 @@ it('restores the slots of a lost shard alone, also after a resize', async (conte
   expect(await api.status()).not.toHaveProperty('heldBackups');
 });
 
-it('stays after a flush whose keys are written again, also through a restore that skips them', async (context) => {
-  const { expect } = context;
-  const { api, folder, files, rotate, good, roundel } = await backedUp(context, 1, [
-    'same',
-    'changed',
-    'expiring',
-  ]);
-  await api.purge({ namespaces: ['app'] });
-  await api.batch('app', [
-    { op: 'put', key: 'same', value: 'old' },
-    { op: 'put', key: 'changed', value: 'new' },
-    { op: 'put', key: 'expiring', value: 'old', ttl: 3_600 },
-  ]);
-  await waitUntil(async () => (await api.heldBackups()).losses.length > 0);
-  expect(await roundel('restore', join(folder, good), '--namespace', 'app')).toMatchObject({
-    status: 0,
-    stdout: expect.stringContaining('in the file\n  app  changed\n  app  expiring\nTo get'),
-    stderr: expect.stringContaining(`${good} is held`),
-  });
-  await rotate();
-  expect(files()).toContain(good);
-  await roundel('restore', join(folder, good), '--namespace', 'app', '--replace');
-  expect((await api.heldBackups()).losses.filter(({ isFlushed }) => isFlushed)).toEqual([]);
-});
+it(
+  'stays after a flush whose keys are written again, also through a restore that skips them',
+  FOR_RELEASE,
+  async (context) => {
+    const { expect } = context;
+    const { api, folder, files, rotate, good, roundel } = await backedUp(context, 1, [
+      'same',
+      'changed',
+      'expiring',
+    ]);
+    await api.purge({ namespaces: ['app'] });
+    await api.batch('app', [
+      { op: 'put', key: 'same', value: 'old' },
+      { op: 'put', key: 'changed', value: 'new' },
+      { op: 'put', key: 'expiring', value: 'old', ttl: 3_600 },
+    ]);
+    await waitUntil(async () => (await api.heldBackups()).losses.length > 0);
+    expect(await roundel('restore', join(folder, good), '--namespace', 'app')).toMatchObject({
+      status: 0,
+      stdout: expect.stringContaining('in the file\n  app  changed\n  app  expiring\nTo get'),
+      stderr: expect.stringContaining(`${good} is held`),
+    });
+    await rotate();
+    expect(files()).toContain(good);
+    await roundel('restore', join(folder, good), '--namespace', 'app', '--replace');
+    expect((await api.heldBackups()).losses.filter(({ isFlushed }) => isFlushed)).toEqual([]);
+  },
+);
 
-it('counts in a dry run what a restore would discard, overwrite and skip', async (context) => {
+it('counts in a dry run what a restore would discard, overwrite and skip', FOR_RELEASE, async (context) => {
   const { expect } = context;
   const { api, folder, good, roundel } = await backedUp(context, 2, KEYS);
   await api.batch(

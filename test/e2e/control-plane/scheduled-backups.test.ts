@@ -26,6 +26,7 @@ import { startWebhookReceiver } from '../../support/origins/webhook-receiver.ts'
 import { TEST_ENTRY } from '../../support/product/bundles.ts';
 import { onMiniflare } from '../../support/product/on-miniflare.ts';
 import { type ProductOptions, startProduct, TEST_ADMIN_TOKEN } from '../../support/product/product.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const SMALL = { shards: { count: 2, replicas: 1 as const, regions: ['weur' as const] } };
@@ -106,7 +107,7 @@ describe('to a folder', () => {
     expect(await restored(context, join(folder, file), entriesOf(0))).toEqual(['text']);
   });
 
-  it('continues after a crash, and a lost driver restarts by itself', async (context) => {
+  it('continues after a crash, and a lost driver restarts by itself', FOR_RELEASE, async (context) => {
     const { expect } = context;
     const folder = temporary(context);
     const product = await started(context, { backupsFolder: folder });
@@ -158,32 +159,36 @@ describe('to a folder', () => {
     await waitUntil(() => !existsSync(join(folder, first.file)), SLOW_POLL);
   });
 
-  it('starts over, and reports no failure, if the shards are resized meanwhile', async (context) => {
-    const { expect } = context;
-    const { api, faults } = await started(context, {
-      backupsFolder: temporary(context),
-      entry: TEST_ENTRY,
-    });
-    await store(api, entriesOf(0));
-    const name = (await api.shards())[0]?.members[0]?.id ?? '';
-    await faults('POST', {
-      binding: 'SHARD_REPLICA',
-      name,
-      fault: { type: 'unreachable' },
-      methods: ['kvExport'],
-    });
-    await api.patchConfig({ backup: {} });
-    await waitUntil(async () => (await api.status()).backup?.isRunning, SLOW_POLL);
-    await api.patchConfig({ shards: { count: 1, cache: { count: 2 } } });
-    await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
-    await faults('DELETE');
-    const first = await waitUntil(
-      async () =>
-        (await api.events({ limit: 200 })).events.findLast(({ type }) => type.startsWith('backup-')),
-      SLOW_POLL,
-    );
-    expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
-  });
+  it(
+    'starts over, and reports no failure, if the shards are resized meanwhile',
+    FOR_RELEASE,
+    async (context) => {
+      const { expect } = context;
+      const { api, faults } = await started(context, {
+        backupsFolder: temporary(context),
+        entry: TEST_ENTRY,
+      });
+      await store(api, entriesOf(0));
+      const name = (await api.shards())[0]?.members[0]?.id ?? '';
+      await faults('POST', {
+        binding: 'SHARD_REPLICA',
+        name,
+        fault: { type: 'unreachable' },
+        methods: ['kvExport'],
+      });
+      await api.patchConfig({ backup: {} });
+      await waitUntil(async () => (await api.status()).backup?.isRunning, SLOW_POLL);
+      await api.patchConfig({ shards: { count: 1, cache: { count: 2 } } });
+      await waitUntil(async () => (await api.shardJob()).job === null, SLOW_POLL);
+      await faults('DELETE');
+      const first = await waitUntil(
+        async () =>
+          (await api.events({ limit: 200 })).events.findLast(({ type }) => type.startsWith('backup-')),
+        SLOW_POLL,
+      );
+      expect(first).toMatchObject({ type: 'backup-completed', detail: { pairs: 1 } });
+    },
+  );
 
   it('keeps the newest, leaves other files alone, and loses none while it fails', async (context) => {
     const { expect } = context;

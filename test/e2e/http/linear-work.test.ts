@@ -12,6 +12,7 @@ import { basic, hashOf } from '../../support/clients/site-passwords.ts';
 import { type RawOrigin, startRawOrigin } from '../../support/origins/raw-origin.ts';
 import { PROCESSES, type Product, startProduct, TEST_ADMIN_TOKEN } from '../../support/product/product.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { forReleaseUnless } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** The large request has 16 times the size. Linear work then takes at most 16 times as long, and quadratic work 256. */
@@ -215,7 +216,7 @@ describe('the CPU time of a request', MEASURABLE, () => {
     return Math.min(...all);
   }
 
-  it.each(Object.entries(USES))('is linear in its size with %s', async (_, use) => {
+  async function expectLinear(use: Use): Promise<void> {
     const emptyMicros = await leastMicros(use, {});
     const superlinear: string[] = [];
     let reached = 0;
@@ -229,5 +230,9 @@ describe('the CPU time of a request', MEASURABLE, () => {
     }
     expect(superlinear).toEqual([]);
     expect(reached).toBeGreaterThan(SHAPES.size / 2);
-  });
+  }
+
+  // CI measures the first four, which pass through the cache, the pools and the rules.
+  for (const [index, [name, use]] of Object.entries(USES).entries())
+    it(`is linear in its size with ${name}`, forReleaseUnless(index < 4), () => expectLinear(use));
 });

@@ -15,6 +15,7 @@ import { FRONT_PROXIES } from '../../../tools/bench/overload/front-proxies.ts';
 import { isRefused, openConnection, startService, webSocketRequest } from '../../support/local/service.ts';
 import { needs, programPath } from '../../support/programs/program-path.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const WITH_ADMISSION = onlyIf(whyNoDiversion() === null, 'needs Linux');
@@ -143,7 +144,7 @@ describe('a full server', WITH_ADMISSION, () => {
     expect(await service.events('process-crashed')).toEqual([]);
   });
 
-  it('stays protected after a restart, with two processes', { tags: 'slow' }, async (test) => {
+  it('stays protected after a restart, with two processes', FOR_RELEASE, async (test) => {
     const service = await startLimited(test, ['--processes', '2', '--drain-seconds', '1']);
     const fillBoth = async () => {
       await hold(service, service.held.length + MAX);
@@ -159,23 +160,25 @@ describe('a full server', WITH_ADMISSION, () => {
     expect(await service.events('process-crashed')).toEqual([]);
   });
 
-  it('reports that watches have filled the process of the objects, and serves visitors', {
-    tags: 'slow',
-  }, async (test) => {
-    const { port, token, call, cli, workerd } = await startLimited(test, ['--processes', '5']);
-    const watch = `GET /_roundel/v1/kv/shop?watch=1 HTTP/1.1\r\nHost: edge\r\nAuthorization: Bearer ${token}\r\n\r\n`;
-    const objects = workerd(0);
-    // The four other processes share the watches, so each of them has room.
-    await waitUntil(async () => {
-      const watches = await Promise.all(Array.from({ length: 4 }, () => openConnection(port, watch)));
-      await waitUntil(() => watches.every(({ socket, received }) => received() !== '' || socket.destroyed));
-      return descriptorCount(objects) > 0.6 * LIMIT;
-    });
-    await waitUntil(async () =>
-      /Process-0 was overloaded: it had no file descriptors/.test((await cli(['status'])).stdout),
-    );
-    expect((await call('/version')).status).toBe(200);
-  });
+  it(
+    'reports that watches have filled the process of the objects, and serves visitors',
+    FOR_RELEASE,
+    async (test) => {
+      const { port, token, call, cli, workerd } = await startLimited(test, ['--processes', '5']);
+      const watch = `GET /_roundel/v1/kv/shop?watch=1 HTTP/1.1\r\nHost: edge\r\nAuthorization: Bearer ${token}\r\n\r\n`;
+      const objects = workerd(0);
+      // The four other processes share the watches, so each of them has room.
+      await waitUntil(async () => {
+        const watches = await Promise.all(Array.from({ length: 4 }, () => openConnection(port, watch)));
+        await waitUntil(() => watches.every(({ socket, received }) => received() !== '' || socket.destroyed));
+        return descriptorCount(objects) > 0.6 * LIMIT;
+      });
+      await waitUntil(async () =>
+        /Process-0 was overloaded: it had no file descriptors/.test((await cli(['status'])).stdout),
+      );
+      expect((await call('/version')).status).toBe(200);
+    },
+  );
 
   it('closes its port for a drain', { tags: 'slow' }, async (test) => {
     const service = await startLimited(test);
@@ -190,7 +193,7 @@ describe('a full server', WITH_ADMISSION, () => {
   for (const recipe of FRONT_PROXIES) {
     it(`is not taken for dead by ${recipe.name}`, {
       ...needs(recipe.command),
-      tags: 'slow',
+      ...FOR_RELEASE,
     }, async (test) => {
       const service = await startLimited(test);
       const edge = `http://127.0.0.1:${service.port}`;
@@ -301,7 +304,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
 
   it('serves every visitor again once a mixed crowd has left', (test) => recover(test, 1, [ALL]));
 
-  it('does so for each kind of crowd', { tags: 'slow' }, (test) =>
+  it('does so for each kind of crowd', FOR_RELEASE, (test) =>
     recover(
       test,
       1,
@@ -309,30 +312,34 @@ describe('a server that has been full', WITH_ADMISSION, () => {
     ),
   );
 
-  it('does so for random combinations, with two serving processes', { tags: 'slow' }, (test) => {
+  it('does so for random combinations, with two serving processes', FOR_RELEASE, (test) => {
     const random = seededRandom(132);
     const mix = (): Way[] => ['streams', ...ALL.filter(() => random.next() < 0.5)];
     return recover(test, 3, [mix(), mix(), mix()]);
   });
 
-  it('serves every visitor from the process that has room, after the other has crashed', {
-    tags: 'slow',
-  }, async (test) => {
-    const service = await startLimited(test, ['--processes', '3'], {}, 1_024);
-    for (const number of [1, 2]) {
-      await fillWith(service, ['webSockets'], number);
-      process.kill(service.workerd(number), 'SIGKILL');
-      // The survivor may have room for a few visitors, but not for these.
-      await waitUntil(async () => {
-        const sockets = await Promise.all(Array.from({ length: 30 }, () => WAYS.webSockets(service)));
-        await waitUntil(() => sockets.every(({ socket, received }) => socket.closed || received() !== ''));
-        return sockets.every(({ received }) => received().includes(' 101 ')) && (await visit(service)) === 20;
-      });
-      expect(descriptorCount(service.workerd(3 - number))).toBeGreaterThan(400);
-      expect([await visit(service), await visit(service)]).toEqual([20, 20]);
-    }
-    await waitUntil(async () => (await service.events('process-crashed')).length === 2);
-  });
+  it(
+    'serves every visitor from the process that has room, after the other has crashed',
+    FOR_RELEASE,
+    async (test) => {
+      const service = await startLimited(test, ['--processes', '3'], {}, 1_024);
+      for (const number of [1, 2]) {
+        await fillWith(service, ['webSockets'], number);
+        process.kill(service.workerd(number), 'SIGKILL');
+        // The survivor may have room for a few visitors, but not for these.
+        await waitUntil(async () => {
+          const sockets = await Promise.all(Array.from({ length: 30 }, () => WAYS.webSockets(service)));
+          await waitUntil(() => sockets.every(({ socket, received }) => socket.closed || received() !== ''));
+          return (
+            sockets.every(({ received }) => received().includes(' 101 ')) && (await visit(service)) === 20
+          );
+        });
+        expect(descriptorCount(service.workerd(3 - number))).toBeGreaterThan(400);
+        expect([await visit(service), await visit(service)]).toEqual([20, 20]);
+      }
+      await waitUntil(async () => (await service.events('process-crashed')).length === 2);
+    },
+  );
 
   it('is not filled by silent connections on either port, which are served once they speak', async (test) => {
     const service = await startLimited(test);
@@ -347,7 +354,7 @@ describe('a server that has been full', WITH_ADMISSION, () => {
     );
   });
 
-  it('stays within the memory of a small container, and recovers', { tags: 'slow' }, async (test) => {
+  it('stays within the memory of a small container, and recovers', FOR_RELEASE, async (test) => {
     const limitBytes = 512e6;
     const preload = new URL('../../support/local/small-memory.mjs', import.meta.url);
     const env = { NODE_OPTIONS: `--import=${preload}`, TEST_MEMORY_BYTES: `${limitBytes}` };
@@ -409,29 +416,28 @@ describe('a busy server', { ...WITH_ADMISSION, tags: 'slow' }, () => {
     },
   );
 
-  it(
-    'serves 2,700 clients that request one uncacheable URL at once',
-    onlyIf(hasRoom, 'needs 16,384 descriptors'),
-    async (test) => {
-      const { port, held, call } = await startLimited(test, [], {}, 16_384);
-      const request = 'GET /held HTTP/1.1\r\nHost: edge\r\n\r\n';
-      const clients = await Promise.all(Array.from({ length: 2_700 }, () => openConnection(port, request)));
-      await call('/version');
-      // The first response sends all requests that have waited for it to the shard at once.
-      await waitUntil(() => {
-        for (const response of held.splice(0)) response.setHeader('Cache-Control', 'no-store').end();
-        return clients.every(({ socket, received }) => received() !== '' || socket.destroyed);
-      });
-      expect(new Set(clients.map(({ received }) => received().slice(0, 12)))).toEqual(
-        new Set(['HTTP/1.1 200']),
-      );
-    },
-  );
+  it('serves 2,700 clients that request one uncacheable URL at once', {
+    ...onlyIf(hasRoom, 'needs 16,384 descriptors'),
+    ...FOR_RELEASE,
+  }, async (test) => {
+    const { port, held, call } = await startLimited(test, [], {}, 16_384);
+    const request = 'GET /held HTTP/1.1\r\nHost: edge\r\n\r\n';
+    const clients = await Promise.all(Array.from({ length: 2_700 }, () => openConnection(port, request)));
+    await call('/version');
+    // The first response sends all requests that have waited for it to the shard at once.
+    await waitUntil(() => {
+      for (const response of held.splice(0)) response.setHeader('Cache-Control', 'no-store').end();
+      return clients.every(({ socket, received }) => received() !== '' || socket.destroyed);
+    });
+    expect(new Set(clients.map(({ received }) => received().slice(0, 12)))).toEqual(
+      new Set(['HTTP/1.1 200']),
+    );
+  });
 });
 
 it('names the cause of a crash for lack of descriptors', {
   ...onlyIf(spawnSync('prlimit').status === 0, 'needs prlimit'),
-  tags: 'slow',
+  ...FOR_RELEASE,
 }, async (test) => {
   const { workerd, call, cli, events } = await startService(test);
   spawnSync('prlimit', ['--pid', String(workerd(0)), '--nofile=3']);

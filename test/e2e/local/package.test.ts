@@ -36,6 +36,7 @@ import { expectBalancedAndCached, twoOrigins } from '../../support/local/two-ori
 import { startLocalServer } from '../../support/origins/local-server.ts';
 import { bundleOnMiniflare, type OnMiniflare } from '../../support/product/on-miniflare.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { isAsShown, stepsOf } from '../../tutorial/steps.ts';
 
@@ -219,7 +220,7 @@ describe('the package', LONG_TIMEOUT, () => {
   });
 });
 
-describe('a release branch', LONG_TIMEOUT, () => {
+describe('a release branch', { ...LONG_TIMEOUT, ...FOR_RELEASE }, () => {
   it('installs without a build, and can receive the next release as a new commit', async () => {
     const origin = join(root, 'origin');
     mkdirSync(origin);
@@ -259,32 +260,36 @@ describe('the roundel command', LONG_TIMEOUT, () => {
     expect((await run(project, ROUNDEL, 'stauts')).output).toContain('did you mean status?');
   });
 
-  it('checks a configuration, replays a log and compares strategies, without an edge', async () => {
-    const folder = join(project, 'bench');
-    mkdirSync(folder);
-    const pools = { web: { backends: [{ id: 'a', url: 'http://a.example' }] } };
-    writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools, routes: [{ id: 'all', pool: 'web' }] }));
-    writeFileSync(join(folder, 'my.log'), '{"url":"/"}\n');
-    const json = async (line: string) => {
-      const ended = await run(folder, join(project, ROUNDEL), ...line.split(' '), '--json');
-      expect(ended.status, ended.output).toBe(0);
-      return JSON.parse(ended.stdout);
-    };
-    expect(await json('config check my.json')).toMatchObject({ valid: true, offline: true });
-    expect(await json('bench replay --config my.json --access-log my.log')).toMatchObject({ requests: 1 });
-    const queues =
-      'bench queues --workload homogeneous --strategy random --load 0.5 --dispatchers 1 --requests 1000';
-    expect(await json(queues)).toMatchObject({ rows: [{ strategy: 'random' }] });
-    const choose = 'bench choose --config my.json --access-log my.log --strategy random --requests 500';
-    expect(await json(`${choose} --rate 20 --isolates 1 --live --live-seconds 1`)).toMatchObject({
-      recommendation: { verdict: 'no-choice' },
-      live: {
-        cells: expect.arrayContaining([
-          expect.objectContaining({ live: expect.objectContaining({ failureRatio: 0 }) }),
-        ]),
-      },
-    });
-  });
+  it(
+    'checks a configuration, replays a log and compares strategies, without an edge',
+    FOR_RELEASE,
+    async () => {
+      const folder = join(project, 'bench');
+      mkdirSync(folder);
+      const pools = { web: { backends: [{ id: 'a', url: 'http://a.example' }] } };
+      writeFileSync(join(folder, 'my.json'), JSON.stringify({ pools, routes: [{ id: 'all', pool: 'web' }] }));
+      writeFileSync(join(folder, 'my.log'), '{"url":"/"}\n');
+      const json = async (line: string) => {
+        const ended = await run(folder, join(project, ROUNDEL), ...line.split(' '), '--json');
+        expect(ended.status, ended.output).toBe(0);
+        return JSON.parse(ended.stdout);
+      };
+      expect(await json('config check my.json')).toMatchObject({ valid: true, offline: true });
+      expect(await json('bench replay --config my.json --access-log my.log')).toMatchObject({ requests: 1 });
+      const queues =
+        'bench queues --workload homogeneous --strategy random --load 0.5 --dispatchers 1 --requests 1000';
+      expect(await json(queues)).toMatchObject({ rows: [{ strategy: 'random' }] });
+      const choose = 'bench choose --config my.json --access-log my.log --strategy random --requests 500';
+      expect(await json(`${choose} --rate 20 --isolates 1 --live --live-seconds 1`)).toMatchObject({
+        recommendation: { verdict: 'no-choice' },
+        live: {
+          cells: expect.arrayContaining([
+            expect.objectContaining({ live: expect.objectContaining({ failureRatio: 0 }) }),
+          ]),
+        },
+      });
+    },
+  );
 
   it('serves Redis clients, reloads and drains', async (test) => {
     const service = await startService(test, {
@@ -306,7 +311,7 @@ describe('the roundel command', LONG_TIMEOUT, () => {
     expect(await command.ended).toBe(0);
   });
 
-  it('restarts into an upgrade, and keeps its own code while that is broken', async (test) => {
+  it('restarts into an upgrade, and keeps its own code while that is broken', FOR_RELEASE, async (test) => {
     const command = [join(project, ROUNDEL), 'start'];
     const { call, token, restart, workerd, events } = await startService(test, { command, env: { ...env } });
     const folder = join(installed, 'dist/worker');
@@ -448,7 +453,7 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     expect(await createdBy()).toBe('deployment');
   });
 
-  describe("in the output of a new project's scripts", () => {
+  describe("in the output of a new project's scripts", FOR_RELEASE, () => {
     async function newProject(name: string) {
       const folder = folderWithPackage(name);
       expect((await run(folder, ROUNDEL, 'init', '--origin', 'localhost:1')).status).toBe(0);
@@ -491,7 +496,7 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     });
   });
 
-  it("differ between staging and production, as the guide's workflow deploys them", async () => {
+  it("differ between staging and production, as the guide's workflow deploys them", FOR_RELEASE, async () => {
     const folder = folderWithPackage('staged');
     expect((await run(folder, ROUNDEL, 'init', '--origin', 'https://production.origin.test')).status).toBe(0);
     const read = (...path: string[]) => readFileSync(join(...path), 'utf8');
@@ -521,7 +526,7 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     });
   });
 
-  it("get no request from a new project's tests", async (test) => {
+  it("get no request from a new project's tests", FOR_RELEASE, async (test) => {
     const origin = await startLocalServer((_, response) => response.end());
     test.onTestFinished(origin.stop);
     const folder = folderWithPackage('tested');
@@ -550,26 +555,31 @@ describe("a user's two origins", LONG_TIMEOUT, () => {
     expect(origin.requests.length).toBeGreaterThan(0);
   });
 
-  it("get no request from the guide's script for miniflare, which prints what the guide shows", async (test) => {
-    const origin = await startLocalServer((_, response) => response.end());
-    test.onTestFinished(origin.stop);
-    const folder = folderWithPackage('standalone');
-    expect((await run(folder, ROUNDEL, 'init', '--origin', origin.url)).status).toBe(0);
-    writeFileSync(join(folder, 'standalone.mjs'), libraryExamples('mjs').join(''));
-    const steps = stepsOf(['```console\n', ...libraryExamples('console'), '```'].join(''));
-    expect(steps.at(-1)?.command).toBe('node standalone.mjs');
-    // The system's Node may be older than the guide requires.
-    const path = `PATH=${dirname(process.execPath)}${delimiter}${env.PATH}`;
-    for (const { command, shown } of steps) {
-      const { status, stdout, output } = await run(folder, 'env', path, 'sh', '-c', command);
-      expect([status, isAsShown(stdout, shown ?? '')], output).toEqual([0, true]);
-    }
-    expect(readFileSync(join(folder, 'out/worker.js'), 'utf8').includes(origin.url)).toBe(false);
-    expect(origin.requests).toHaveLength(0);
-  });
+  it(
+    "get no request from the guide's script for miniflare, which prints what the guide shows",
+    FOR_RELEASE,
+    async (test) => {
+      const origin = await startLocalServer((_, response) => response.end());
+      test.onTestFinished(origin.stop);
+      const folder = folderWithPackage('standalone');
+      expect((await run(folder, ROUNDEL, 'init', '--origin', origin.url)).status).toBe(0);
+      writeFileSync(join(folder, 'standalone.mjs'), libraryExamples('mjs').join(''));
+      const steps = stepsOf(['```console\n', ...libraryExamples('console'), '```'].join(''));
+      expect(steps.at(-1)?.command).toBe('node standalone.mjs');
+      // The system's Node may be older than the guide requires.
+      const path = `PATH=${dirname(process.execPath)}${delimiter}${env.PATH}`;
+      for (const { command, shown } of steps) {
+        const { status, stdout, output } = await run(folder, 'env', path, 'sh', '-c', command);
+        expect([status, isAsShown(stdout, shown ?? '')], output).toEqual([0, true]);
+      }
+      expect(readFileSync(join(folder, 'out/worker.js'), 'utf8').includes(origin.url)).toBe(false);
+      expect(origin.requests).toHaveLength(0);
+    },
+  );
 
   it.each(['wrangler.toml', 'wrangler.jsonc'])(
     'are served by an existing Worker with %s, as "init" says',
+    FOR_RELEASE,
     async (name) => {
       const folder = folderWithPackage(name.replace('.', '-'));
       const port = await reservePort();
@@ -681,14 +691,14 @@ describe("a user's own Worker", LONG_TIMEOUT, () => {
     expect(JSON.parse(readFileSync(join(project, $schema), 'utf8'))).toEqual(documentJsonSchema());
   });
 
-  it('passes its own tests, and that of the manual', async () => {
+  it('passes its own tests, and that of the manual', FOR_RELEASE, async () => {
     appendFileSync(join(project, 'worker.test.ts'), libraryExamples('js').join(''));
     const tests = await runOwn(project, 'vitest/vitest.mjs', 'run');
     expect(tests.status, tests.output).toBe(0);
     expect(stripVTControlCharacters(tests.output)).toMatch(/Test Files +1 passed.*\n +Tests +4 passed/);
   });
 
-  it("runs in Cloudflare's Vitest pool, with the parts that load lazily", async () => {
+  it("runs in Cloudflare's Vitest pool, with the parts that load lazily", FOR_RELEASE, async () => {
     const config = `import { cloudflareTest } from '@cloudflare/vitest-plugin';
       const miniflare = { bindings: { ROUNDEL_ADMIN_TOKEN: 'test-token' } };
       export default {

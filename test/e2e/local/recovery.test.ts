@@ -4,9 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { repository } from '../../../local/support/repository.ts';
 import { type SmallSite, smallSite, WITH_SMALL_DISKS } from '../../support/local/small-disk.ts';
+import { FOR_RELEASE, forReleaseUnless } from '../../support/runner/tiers.ts';
 import { deadline, waitUntil } from '../../support/wait-until.ts';
 
 const MB = 1e6;
@@ -223,83 +224,91 @@ const CONDITIONS: Record<string, Condition> = {
   },
 };
 
-const ROWS = Object.entries(CONDITIONS).flatMap(([name, condition]) =>
-  [1, 3].map((processes) => [name, processes, condition] as const),
-);
+/** One row for the disk's own limit, one for a start without room, and one for a rollback. */
+const IN_CI = ['full of keys, with 1', 'filled by another program, with 1', 'with an unknown field, with 3'];
 
-it.for(ROWS)(
-  'a state that is %s, with %i processes',
-  WITH_SMALL_DISKS,
-  async ([, processes, condition], test) => {
-    const site = await smallSite(test, processes);
-    test.onTestFailed(() => console.error(site.log()));
-    await site.start();
-    await site.redis('MSET', 'session', 'kept', 'spare', 'x');
-    await site.redis('HSET', 'hash', 'a', '1', 'b', '2');
-    await condition.cause(site);
-    await waitUntil(async () => condition.status.test((await site.cli('status')).text), SLOWLY);
-    for (const [name, run] of Object.entries(COMMANDS)) {
-      // Idle databases release their logs, and closed ones even more.
-      if (name === 'write' && condition === CONDITIONS['full of keys']) await writeKeys(site, 'last');
-      expect(await run(site), name).toMatch(condition.refuses[name as keyof typeof COMMANDS] ?? /^ok$/);
-    }
-    await condition.recover(site);
-    await waitUntil(async () => (await COMMANDS.write(site)) === 'ok', SLOWLY);
-    expect(await COMMANDS.read(site)).toBe('ok');
-  },
-);
-
-it(
-  'gives up the cache for keys on a disk that another program fills, stops backups at the reserve, and reuses a flush',
-  WITH_SMALL_DISKS,
-  async (test) => {
-    const site = await smallSite(test, 1);
-    test.onTestFailed(() => console.error(site.log()));
-    const shards = { count: 2, cache: { count: 2, replicas: 1 } };
-    site.writeConfig('one', { top: { shards } });
-    await site.start();
-    await site.redis('SET', 'session', 'kept');
-    await visitPages(site);
-    site.fill();
-    await waitUntil(
-      async () =>
-        (await COMMANDS.write(site)) && site.freeBytes() > 10 * MB && (await COMMANDS.read(site)) === 'ok',
-      SLOWLY,
+for (const [state, condition] of Object.entries(CONDITIONS)) {
+  for (const processes of [1, 3]) {
+    const row = `${state}, with ${processes}`;
+    it(
+      `a state that is ${row} processes`,
+      { ...WITH_SMALL_DISKS, ...forReleaseUnless(IN_CI.includes(row)) },
+      (test) => recoversFrom(condition, processes, test),
     );
-    site.unfill();
-    await waitUntil(() => isCached(site, '/200000/again'), SLOWLY);
+  }
+}
 
-    // Deleted cache files take space until workerd closes them. Freed later, that would make room for the backup.
-    const visibleBytes = () => Number.parseInt(`${execFileSync('du', ['-sB1', `${site.outside}/.`])}`, 10);
-    await waitUntil(() => site.freeBytes() + visibleBytes() > 110 * MB, SLOWLY);
-    const count = await writeKeys(site, 'key');
-    // This is well within the reserve of about 35 MB. Less could fill the disk: the six databases still grow by up to
-    // 15 MB that they were granted before, mostly when their write-ahead logs are checkpointed.
-    site.fill(Math.min(25 * MB, site.freeBytes()));
-    const many = Array.from({ length: 40 }, (_, i) => `many${i}`);
-    expect((await site.redis('MSET', ...many.flatMap((key) => [key, VALUE]))).error).toMatch(/^OOM/);
-    expect(await site.redis('EXISTS', ...many)).toEqual({ result: 0 });
-    site.writeConfig('one', { top: { shards, backup: { everyHours: 24, keep: 1 } } });
-    await site.cli('reload');
-    await waitUntil(
-      async () => (await site.cli('status')).text.includes('is on the disk of the state'),
-      SLOWLY,
-    );
-    expect(await site.redis('FLUSHDB')).toEqual({ result: 'OK' });
-    for (let i = 0; i < count / 2; i++)
-      await waitUntil(async () => (await redis(site, 'OK', 'SET', `key${i}`, VALUE)) === 'ok', SLOWLY);
+async function recoversFrom(condition: Condition, processes: number, test: TestContext): Promise<void> {
+  const site = await smallSite(test, processes);
+  test.onTestFailed(() => console.error(site.log()));
+  await site.start();
+  await site.redis('MSET', 'session', 'kept', 'spare', 'x');
+  await site.redis('HSET', 'hash', 'a', '1', 'b', '2');
+  await condition.cause(site);
+  await waitUntil(async () => condition.status.test((await site.cli('status')).text), SLOWLY);
+  for (const [name, run] of Object.entries(COMMANDS)) {
+    // Idle databases release their logs, and closed ones even more.
+    if (name === 'write' && condition === CONDITIONS['full of keys']) await writeKeys(site, 'last');
+    expect(await run(site), name).toMatch(condition.refuses[name as keyof typeof COMMANDS] ?? /^ok$/);
+  }
+  await condition.recover(site);
+  await waitUntil(async () => (await COMMANDS.write(site)) === 'ok', SLOWLY);
+  expect(await COMMANDS.read(site)).toBe('ok');
+}
 
-    // The manual's way to shrink the files.
-    await site.redis('FLUSHDB');
-    await site.redis('SET', 'session', 'kept');
-    const resets = [0, 1].map((shard) => `shards rebirth ${shard} --lose-data --force`);
-    for (const line of ['export all.jsonl.gz', ...resets, 'restore all.jsonl.gz'])
-      expect(await cli(site, ...line.split(' '))).toBe('ok');
-    expect([site.freeBytes() > 65 * MB, await COMMANDS.read(site)]).toEqual([true, 'ok']);
-  },
-);
+it('gives up the cache for keys on a disk that another program fills, stops backups at the reserve, and reuses a flush', {
+  ...WITH_SMALL_DISKS,
+  ...FOR_RELEASE,
+}, async (test) => {
+  const site = await smallSite(test, 1);
+  test.onTestFailed(() => console.error(site.log()));
+  const shards = { count: 2, cache: { count: 2, replicas: 1 } };
+  site.writeConfig('one', { top: { shards } });
+  await site.start();
+  await site.redis('SET', 'session', 'kept');
+  await visitPages(site);
+  site.fill();
+  await waitUntil(
+    async () =>
+      (await COMMANDS.write(site)) && site.freeBytes() > 10 * MB && (await COMMANDS.read(site)) === 'ok',
+    SLOWLY,
+  );
+  site.unfill();
+  await waitUntil(() => isCached(site, '/200000/again'), SLOWLY);
 
-it('starts when another program has used up the inodes', WITH_SMALL_DISKS, async (test) => {
+  // Deleted cache files take space until workerd closes them. Freed later, that would make room for the backup.
+  const visibleBytes = () => Number.parseInt(`${execFileSync('du', ['-sB1', `${site.outside}/.`])}`, 10);
+  await waitUntil(() => site.freeBytes() + visibleBytes() > 110 * MB, SLOWLY);
+  const count = await writeKeys(site, 'key');
+  // This is well within the reserve of about 35 MB. Less could fill the disk: the six databases still grow by up to
+  // 15 MB that they were granted before, mostly when their write-ahead logs are checkpointed.
+  site.fill(Math.min(25 * MB, site.freeBytes()));
+  const many = Array.from({ length: 40 }, (_, i) => `many${i}`);
+  expect((await site.redis('MSET', ...many.flatMap((key) => [key, VALUE]))).error).toMatch(/^OOM/);
+  expect(await site.redis('EXISTS', ...many)).toEqual({ result: 0 });
+  site.writeConfig('one', { top: { shards, backup: { everyHours: 24, keep: 1 } } });
+  await site.cli('reload');
+  await waitUntil(
+    async () => (await site.cli('status')).text.includes('is on the disk of the state'),
+    SLOWLY,
+  );
+  expect(await site.redis('FLUSHDB')).toEqual({ result: 'OK' });
+  for (let i = 0; i < count / 2; i++)
+    await waitUntil(async () => (await redis(site, 'OK', 'SET', `key${i}`, VALUE)) === 'ok', SLOWLY);
+
+  // The manual's way to shrink the files.
+  await site.redis('FLUSHDB');
+  await site.redis('SET', 'session', 'kept');
+  const resets = [0, 1].map((shard) => `shards rebirth ${shard} --lose-data --force`);
+  for (const line of ['export all.jsonl.gz', ...resets, 'restore all.jsonl.gz'])
+    expect(await cli(site, ...line.split(' '))).toBe('ok');
+  expect([site.freeBytes() > 65 * MB, await COMMANDS.read(site)]).toEqual([true, 'ok']);
+});
+
+it('starts when another program has used up the inodes', {
+  ...WITH_SMALL_DISKS,
+  ...FOR_RELEASE,
+}, async (test) => {
   const site = await smallSite(test, 1);
   await site.start();
   await site.redis('SET', 'session', 'kept');

@@ -32,6 +32,7 @@ import {
   startService,
 } from '../../support/local/service.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const ON_LINUX = onlyIf(
@@ -119,33 +120,39 @@ async function restartsUnderLoad(processes: number, test: TestContext) {
 
 it('replaces three processes, and fails no request', ON_LINUX, (test) => restartsUnderLoad(3, test));
 
-it.for([1, 2])('does so with %i, where the objects share a process with clients', SLOW, restartsUnderLoad);
-
-it(
-  'serves a connection that opens during a restart, and sends its request afterwards',
-  SLOW,
-  async (test) => {
-    const { port, held, call, restart } = await startService(test, { args: ['--processes', '1'] });
-    const webSocket = await openWebSocket(port);
-    const download = call('/held/one');
-    const response = await waitUntil(() => held.shift());
-    const restarted = restart();
-    await waitUntil(() => webSocket.frames() === RESTART_FRAME);
-    // Only the stand-in accepts at this point, and it drains when the successor is ready.
-    const late = connect(port, '127.0.0.1');
-    const received = text(late);
-    await once(late, 'connect');
-    const onStandIn = await openWebSocket(port);
-    response.end('done');
-    await download;
-    expect(await restarted).toEqual(RESTARTED);
-    await waitUntil(() => onStandIn.frames() === RESTART_FRAME);
-    late.write('GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
-    expect(await received).toMatch(/^HTTP\/1.1 200/);
-  },
+it.for([1, 2])(
+  'does so with %i, where the objects share a process with clients',
+  { ...ON_LINUX, ...FOR_RELEASE },
+  restartsUnderLoad,
 );
 
-it('reads .dev.vars again, and keeps the environment unless it is told to replace it', SLOW, async (test) => {
+it('serves a connection that opens during a restart, and sends its request afterwards', {
+  ...ON_LINUX,
+  ...FOR_RELEASE,
+}, async (test) => {
+  const { port, held, call, restart } = await startService(test, { args: ['--processes', '1'] });
+  const webSocket = await openWebSocket(port);
+  const download = call('/held/one');
+  const response = await waitUntil(() => held.shift());
+  const restarted = restart();
+  await waitUntil(() => webSocket.frames() === RESTART_FRAME);
+  // Only the stand-in accepts at this point, and it drains when the successor is ready.
+  const late = connect(port, '127.0.0.1');
+  const received = text(late);
+  await once(late, 'connect');
+  const onStandIn = await openWebSocket(port);
+  response.end('done');
+  await download;
+  expect(await restarted).toEqual(RESTARTED);
+  await waitUntil(() => onStandIn.frames() === RESTART_FRAME);
+  late.write('GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
+  expect(await received).toMatch(/^HTTP\/1.1 200/);
+});
+
+it('reads .dev.vars again, and keeps the environment unless it is told to replace it', {
+  ...ON_LINUX,
+  ...FOR_RELEASE,
+}, async (test) => {
   const { folder, configFile, call, restart } = await startService(test, { env: { FROM_ENV: 'a' } });
   const route = (secret: string) => ({
     id: secret,
@@ -204,7 +211,10 @@ it('keeps an access rule from the API, and fails, until the edited file is reloa
   expect([(await call('/page')).status, (await call('/version')).body]).toEqual([200, 'two']);
 });
 
-it('leaves a server of a release before 0.9.0 serving, and says to stop it first', SLOW, async (test) => {
+it('leaves a server of a release before 0.9.0 serving, and says to stop it first', {
+  ...ON_LINUX,
+  ...FOR_RELEASE,
+}, async (test) => {
   const service = await startService(test);
   const { state, restart } = service;
   const socket = join(state, readFileSync(join(state, 'restart-socket'), 'utf8'), '../about');
@@ -229,7 +239,10 @@ it('leaves a server of a release before 0.9.0 serving, and says to stop it first
   expect(await visited()).toEqual(ALL_SERVED);
 });
 
-it('leaves the server serving if its Node is too old for the new process, or is gone', SLOW, async (test) => {
+it('leaves the server serving if its Node is too old for the new process, or is gone', {
+  ...ON_LINUX,
+  ...FOR_RELEASE,
+}, async (test) => {
   const folder = mkdtempSync(join(tmpdir(), 'roundel-node-'));
   test.onTestFinished(() => rmSync(folder, { recursive: true }));
   const node = join(folder, 'node');
@@ -268,7 +281,10 @@ it('never accepts a replaced admin token again', SLOW, async (test) => {
   expect(await Promise.all([token, 'own', generated].map(statusWith))).toEqual([401, 401, 200]);
 });
 
-it("refuses if the server's path leads to another release than the command's", SLOW, async (test) => {
+it("refuses if the server's path leads to another release than the command's", {
+  ...ON_LINUX,
+  ...FOR_RELEASE,
+}, async (test) => {
   const other = mkdtempSync(join(tmpdir(), 'roundel-release-'));
   test.onTestFinished(() => rmSync(other, { recursive: true }));
   const program = join(other, 'local/start.ts');
@@ -283,7 +299,7 @@ it("refuses if the server's path leads to another release than the command's", S
 
 it.for([1, 3])(
   'leaves %i processes serving if the new one fails, and says why',
-  SLOW,
+  { ...ON_LINUX, ...FOR_RELEASE },
   async (processes, test) => {
     const service = await startService(test, { args: ['--processes', `${processes}`] });
     const { command, admin, restart, configFile } = service;
@@ -324,7 +340,7 @@ it.for([1, 3])(
   },
 );
 
-it('lets a write wait for objects that are slow to move', SLOW, async (test) => {
+it('lets a write wait for objects that are slow to move', { ...ON_LINUX, ...FOR_RELEASE }, async (test) => {
   const { folder, admin, restart, command } = await startService(test, { args: ['--processes', '3'] });
   const gate = join(folder, 'gate');
   const hook = `import cp from 'node:child_process'; import fs from 'node:fs'; import { syncBuiltinESMExports } from 'node:module';
@@ -354,7 +370,10 @@ it('leaves nothing running if the first process is killed afterwards', SLOW, asy
   await waitUntil(() => processesOfGroup(command.pid).length === 0);
 });
 
-it('leaves no zombie in a container, and stops although nobody reads the log', IN_CONTAINER, async (test) => {
+it('leaves no zombie in a container, and stops although nobody reads the log', {
+  ...IN_CONTAINER,
+  ...FOR_RELEASE,
+}, async (test) => {
   const { command, starter, restart, call } = await startService(test, {
     command: ['unshare', ...CONTAINER, process.execPath, join(repository, 'local/start.ts')],
     args: ['--access-log', '-'],

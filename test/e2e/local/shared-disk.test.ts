@@ -6,6 +6,7 @@ import { expect, it, type TestContext } from 'vitest';
 import type { Status } from '../../../core/control-plane/api/status.ts';
 import { type SmallSite, smallSite, WITH_SMALL_DISKS } from '../../support/local/small-disk.ts';
 import { startWebhookReceiver } from '../../support/origins/webhook-receiver.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const MB = 1e6;
@@ -49,17 +50,21 @@ it.for([
   ['purge', '--all'],
   ['drain', 'web/spare'],
   ['api', 'DELETE', 'kv/app/session'],
-])('gives up the cache of a full disk for %s', WITH_SMALL_DISKS, async (command, test) => {
-  const site = await startSite(test);
-  await waitUntil(() => isHit(site, '/2000000/large'), SLOWLY);
-  // Idle databases give back their logs, so the other program takes that space too.
-  await waitUntil(async () => {
-    site.fill();
-    await site.cli(...command);
-    return site.log().includes('emptied cache');
-  }, SLOWLY);
-  await waitUntil(async () => (await site.redis('GET', 'other')).result === null, SLOWLY);
-});
+])(
+  'gives up the cache of a full disk for %s',
+  { ...WITH_SMALL_DISKS, ...FOR_RELEASE },
+  async (command, test) => {
+    const site = await startSite(test);
+    await waitUntil(() => isHit(site, '/2000000/large'), SLOWLY);
+    // Idle databases give back their logs, so the other program takes that space too.
+    await waitUntil(async () => {
+      site.fill();
+      await site.cli(...command);
+      return site.log().includes('emptied cache');
+    }, SLOWLY);
+    await waitUntil(async () => (await site.redis('GET', 'other')).result === null, SLOWLY);
+  },
+);
 
 it('gives up the cache of a full disk for a restart', WITH_SMALL_DISKS, async (test) => {
   const site = await startSite(test);
@@ -71,7 +76,10 @@ it('gives up the cache of a full disk for a restart', WITH_SMALL_DISKS, async (t
   await waitUntil(async () => (await site.call('/version')).body === 'two', SLOWLY);
 });
 
-it('gives up the cache for health checks if the disk stays full', WITH_SMALL_DISKS, async (test) => {
+it('gives up the cache for health checks if the disk stays full', {
+  ...WITH_SMALL_DISKS,
+  ...FOR_RELEASE,
+}, async (test) => {
   const site = await smallSite(test, 1);
   site.writeConfig('one', { pool: { health: { path: '/1/health', intervalMs: 1_000 } } });
   await site.start();
@@ -92,7 +100,7 @@ it('gives up the cache for health checks if the disk stays full', WITH_SMALL_DIS
 
 it.for([20_000, 400_000])(
   'evicts keys of %i bytes instead of refusing a write',
-  WITH_SMALL_DISKS,
+  { ...WITH_SMALL_DISKS, ...FOR_RELEASE },
   async (bytes, test) => {
     const site = await startSite(test, { redis: { maxmemoryPolicy: { app: 'volatile-ttl' } } }, 60 * MB);
     const count = (24 * MB) / bytes;
@@ -107,33 +115,32 @@ it.for([20_000, 400_000])(
   },
 );
 
-it.concurrent(
-  'pages for refused keys and ends that alert after a stop, which is an event',
-  WITH_SMALL_DISKS,
-  async (test) => {
-    const receiver = await startWebhookReceiver();
-    test.onTestFinished(receiver.close);
-    const site = await startSite(test, { alerts: [{ url: receiver.url, minSeverity: 'error' }] }, 40 * MB);
-    let count = 0;
-    await waitUntil(async () => {
-      await site.redis('SET', `key${count++}`, 'v'.repeat(200_000));
-      return receiver.statesOf('disk-full').length > 0;
-    });
-    expect((await statusOf(site)).ok).toBe(false);
-    expect((await site.metrics()).body).toContain('\nroundel_disk_full 1');
+it.concurrent('pages for refused keys and ends that alert after a stop, which is an event', {
+  ...WITH_SMALL_DISKS,
+  ...FOR_RELEASE,
+}, async (test) => {
+  const receiver = await startWebhookReceiver();
+  test.onTestFinished(receiver.close);
+  const site = await startSite(test, { alerts: [{ url: receiver.url, minSeverity: 'error' }] }, 40 * MB);
+  let count = 0;
+  await waitUntil(async () => {
+    await site.redis('SET', `key${count++}`, 'v'.repeat(200_000));
+    return receiver.statesOf('disk-full').length > 0;
+  });
+  expect((await statusOf(site)).ok).toBe(false);
+  expect((await site.metrics()).body).toContain('\nroundel_disk_full 1');
 
-    await site.cli('stop');
-    site.unfill();
-    await site.start();
-    await waitUntil(() => receiver.statesOf('disk-full').includes('ended'));
-    expect((await site.cli('events', '--json')).text).toMatch(/^(?=.*disk-full)(?=.*server-started)/s);
-  },
-);
+  await site.cli('stop');
+  site.unfill();
+  await site.start();
+  await waitUntil(() => receiver.statesOf('disk-full').includes('ended'));
+  expect((await site.cli('events', '--json')).text).toMatch(/^(?=.*disk-full)(?=.*server-started)/s);
+});
 
 // An alert ends after a quiet minute, which these two spend together.
 it.concurrent.for(['by itself', 'after a stop'])(
   'reports truly on a copy, and ends the alert %s',
-  WITH_SMALL_DISKS,
+  { ...WITH_SMALL_DISKS, ...FOR_RELEASE },
   async (how, test) => {
     const receiver = await startWebhookReceiver();
     test.onTestFinished(receiver.close);

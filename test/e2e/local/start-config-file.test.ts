@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { endAllStarts, runStart } from '../../support/local/start-command.ts';
 import { runAdmin } from '../../support/product/admin-in-process.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 let folder = '';
@@ -44,7 +45,7 @@ async function start() {
   };
 }
 
-it('warns of own code in worker.ts, but not of a reformatted template', async () => {
+it('warns of own code in worker.ts, but not of a reformatted template', FOR_RELEASE, async () => {
   write(saying('open'));
   const template = readFileSync(
     new URL('../../../docs/examples/own-worker/worker.ts', import.meta.url),
@@ -85,48 +86,56 @@ it('applies a file that was reverted after config put, and keeps other changes',
   expect(await third.stop()).toContain(DIFFERS);
 });
 
-it('decides by content whether a put is of its own file, and names the version that a start replaces', async () => {
-  mkdirSync(join(folder, 'copy'));
-  write(saying('file'));
-  const first = await start();
-  await runAdmin('config', 'put', write(saying('elsewhere'), 'copy/roundel.json'), ...first.remote);
-  write(saying('file'));
-  first.child.kill('SIGUSR2');
-  await waitUntil(() => first.stderr().includes('which is unchanged'));
-  await first.stop();
+it(
+  'decides by content whether a put is of its own file, and names the version that a start replaces',
+  FOR_RELEASE,
+  async () => {
+    mkdirSync(join(folder, 'copy'));
+    write(saying('file'));
+    const first = await start();
+    await runAdmin('config', 'put', write(saying('elsewhere'), 'copy/roundel.json'), ...first.remote);
+    write(saying('file'));
+    first.child.kill('SIGUSR2');
+    await waitUntil(() => first.stderr().includes('which is unchanged'));
+    await first.stop();
 
-  const second = await start();
-  expect(await second.body()).toBe('elsewhere');
-  write(saying('edited'));
-  await runAdmin('config', 'put', write(saying('edited'), 'copy/renamed.json'), ...second.remote);
-  write(saying('file'));
-  expect(await second.stop()).not.toContain('config rollback');
+    const second = await start();
+    expect(await second.body()).toBe('elsewhere');
+    write(saying('edited'));
+    await runAdmin('config', 'put', write(saying('edited'), 'copy/renamed.json'), ...second.remote);
+    write(saying('file'));
+    expect(await second.stop()).not.toContain('config rollback');
 
-  const third = await start();
-  expect(await third.body()).toBe('file');
-  const [, version = ''] = /config rollback (\d+)/.exec(third.stderr()) ?? [];
-  await roundel('config', 'rollback', version, '--wait');
-  expect(await third.body()).toBe('edited');
-});
+    const third = await start();
+    expect(await third.body()).toBe('file');
+    const [, version = ''] = /config rollback (\d+)/.exec(third.stderr()) ?? [];
+    await roundel('config', 'rollback', version, '--wait');
+    expect(await third.body()).toBe('edited');
+  },
+);
 
-it('sees no difference after drain and enable, and a reload names the secrets that need a restart', async () => {
-  write({ pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } } });
-  const { remote } = await start();
-  const differs = async () =>
-    [await roundel('status'), await runAdmin('status', ...remote)].map(({ stdout }) =>
-      stdout.includes(DIFFERS),
-    );
-  await roundel('drain', 'web/a');
-  expect(await differs()).toEqual([true, true]);
-  // A reload would undo the drain.
-  expect((await roundel('status')).stdout).toMatch(/^(?!.*reload).*config get/s);
-  await roundel('enable', 'web/a');
-  expect(await differs()).toEqual([false, false]);
+it(
+  'sees no difference after drain and enable, and a reload names the secrets that need a restart',
+  FOR_RELEASE,
+  async () => {
+    write({ pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } } });
+    const { remote } = await start();
+    const differs = async () =>
+      [await roundel('status'), await runAdmin('status', ...remote)].map(({ stdout }) =>
+        stdout.includes(DIFFERS),
+      );
+    await roundel('drain', 'web/a');
+    expect(await differs()).toEqual([true, true]);
+    // A reload would undo the drain.
+    expect((await roundel('status')).stdout).toMatch(/^(?!.*reload).*config get/s);
+    await roundel('enable', 'web/a');
+    expect(await differs()).toEqual([false, false]);
 
-  expect((await roundel('reload')).stderr).not.toContain('restart');
-  writeFileSync(join(folder, '.dev.vars'), 'API_KEY=new');
-  expect((await roundel('reload')).stderr).toMatch(/API_KEY.*restart/);
-});
+    expect((await roundel('reload')).stderr).not.toContain('restart');
+    writeFileSync(join(folder, '.dev.vars'), 'API_KEY=new');
+    expect((await roundel('reload')).stderr).toMatch(/API_KEY.*restart/);
+  },
+);
 
 it('reload applies even an unchanged file, shows the difference, and fails for a rejected one', async () => {
   write(saying('file'));
@@ -151,19 +160,23 @@ it('reload applies even an unchanged file, shows the difference, and fails for a
   expect(await roundel('status')).toMatchObject(printing('roundel.json, which is missing'));
 });
 
-it('prints each warning once at every start: with a new file, an unchanged one, or none', async () => {
-  const warning = /roundel: warning: pools\.web\.backends/g;
-  const file = write({ pools: { web: { backends: [] } }, routes: [{ id: 'all', pool: 'web' }] });
-  for (const kind of ['new', 'unchanged'])
-    expect((await (await start()).stop()).match(warning), kind).toHaveLength(1);
-  rmSync(file);
-  const edge = await start();
-  expect(await roundel('reload')).toMatchObject({
-    status: 1,
-    stderr: expect.stringContaining('without a configuration file'),
-  });
-  expect((await edge.stop()).match(warning)).toHaveLength(1);
-});
+it(
+  'prints each warning once at every start: with a new file, an unchanged one, or none',
+  FOR_RELEASE,
+  async () => {
+    const warning = /roundel: warning: pools\.web\.backends/g;
+    const file = write({ pools: { web: { backends: [] } }, routes: [{ id: 'all', pool: 'web' }] });
+    for (const kind of ['new', 'unchanged'])
+      expect((await (await start()).stop()).match(warning), kind).toHaveLength(1);
+    rmSync(file);
+    const edge = await start();
+    expect(await roundel('reload')).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('without a configuration file'),
+    });
+    expect((await edge.stop()).match(warning)).toHaveLength(1);
+  },
+);
 
 it('compares the file without its secrets for the read token', async () => {
   const pools = { web: { backends: [] } };

@@ -1,6 +1,7 @@
 // Real faults appear in the status, events, metrics and webhooks, and clear again. Concurrent, since each takes a quiet
 // minute to clear.
 // @module-tag slow
+// @module-tag release
 
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, rmSync } from 'node:fs';

@@ -17,6 +17,7 @@ import { ApiClient } from '../../../worker/api/client.ts';
 import { endAllStarts, runStart } from '../../support/local/start-command.ts';
 import { startLocalServer } from '../../support/origins/local-server.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { LONG_EJECTION, waitUntil } from '../../support/wait-until.ts';
 
 let folder = '';
@@ -102,7 +103,7 @@ describe('--origin', () => {
     [{ 'Cache-Control': 'public, max-age=0', ETag: '"a"' }, 'zero-ttl'],
     [{ Expires: '0' }, 'zero-ttl'],
     [{ 'Cache-Control': 'no-cache' }, 'no-cache'],
-  ])('does not advise --ttl for a home page with %j', { tags: 'slow' }, async (headers, reason) => {
+  ])('does not advise --ttl for a home page with %j', FOR_RELEASE, async (headers, reason) => {
     const { url } = await origin((_, response) => response.writeHead(200, headers).end('home'));
     const edge = await start('--origin', url);
     expect(edge.stdout()).toContain(adviceFor(reason).remedy);
@@ -169,7 +170,7 @@ describe('--origin', () => {
     expect(await second.text('/', proxied)).toBe('https 192.0.2.7');
   });
 
-  it('reports no ejection that a crash has ended', { tags: 'slow' }, async () => {
+  it('reports no ejection that a crash has ended', FOR_RELEASE, async () => {
     const serve = (status: number) => origin((_, response) => response.writeHead(status).end());
     const backends = [await serve(200), await serve(500)].map(({ url }, i) => ({ id: `b${i}`, url }));
     write('site.json', {
@@ -203,7 +204,7 @@ describe('--origin', () => {
     expect(await replicasOf(other.api)).toEqual({ responses: 1, pairs: 3 });
   });
 
-  it('leaves three replicas to the cache of a file, and of its state', { tags: 'slow' }, async () => {
+  it('leaves three replicas to the cache of a file, and of its state', FOR_RELEASE, async () => {
     write('file.json', responding('file'));
     const first = await start('--config', 'file.json');
     expect(await replicasOf(first.api)).toEqual({ responses: 3, pairs: 3 });
@@ -255,7 +256,7 @@ describe('--origin', () => {
     await waitUntil(async () => (await edge.text('/', { 'X-Name': 'a' })) === 'www.example.com X-Name');
   });
 
-  it('says which configuration it replaces, and when its own was changed', { tags: 'slow' }, async () => {
+  it('says which configuration it replaces, and when its own was changed', FOR_RELEASE, async () => {
     const { url } = await origin((_, response) => response.end('origin'));
     const first = await start('--no-mocks');
     await first.api.putConfig(responding('mine'));

@@ -19,6 +19,7 @@ import {
 } from '../../support/local/service.ts';
 import { runStart, WITH_TERMINAL } from '../../support/local/start-command.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const ON_LINUX = onlyIf(process.platform === 'linux', 'closing a port during a drain needs Linux');
@@ -237,7 +238,7 @@ describe('a stop', () => {
     },
   );
 
-  it('resets new connections where it cannot close the port', { tags: 'slow' }, async (test) => {
+  it('resets new connections where it cannot close the port', FOR_RELEASE, async (test) => {
     const { command, port, call, held } = await startService(test, { env: { PATH: '/nowhere' } });
     const response = call('/held');
     await waitUntil(() => held.length === 1);
@@ -252,7 +253,7 @@ describe('a stop', () => {
   it.for([
     ['second signal', '3600'],
     ['the drain timeout of 1 s has expired', '1'],
-  ] as const)('aborts requests: %s', { tags: 'slow' }, async ([reason, seconds], test) => {
+  ] as const)('aborts requests: %s', FOR_RELEASE, async ([reason, seconds], test) => {
     const { command, call, held } = await startService(test, { args: ['--drain-seconds', seconds] });
     const response = call('/held').catch(() => 'cut');
     await waitUntil(() => held.length === 1);
@@ -370,7 +371,7 @@ it('SIGUSR2 while the program is still loading does not end it', async () => {
   expect(command.stdout()).toMatch(/signalled.*--drain-seconds/s);
 });
 
-it('SIGUSR2 while the process restarts waits for it', { tags: 'slow' }, async (test) => {
+it('SIGUSR2 while the process restarts waits for it', FOR_RELEASE, async (test) => {
   const { command, call, workerd, writeConfig, events } = await startService(test);
   // Stopped first, so that the reload cannot get in before the crash.
   const pid = workerd(0);

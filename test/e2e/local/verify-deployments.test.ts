@@ -13,6 +13,7 @@ import { verifyAt } from '../../support/local/verify-command.ts';
 import { bundleOf } from '../../support/product/bundles.ts';
 import { bundleOnMiniflare } from '../../support/product/on-miniflare.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const TOKEN = 'verify-token';
@@ -213,7 +214,7 @@ it('names the secrets and the backup destination that a deployment has lost', { 
   expect(detailOf('bindings')).toMatch(/ORIGIN_KEY.*ROUNDEL_AFFINITY_SECRET.*backups/);
 });
 
-it('passes against `npm start`', { tags: 'slow' }, async () => {
+it('passes against `npm start`', FOR_RELEASE, async () => {
   const { url, token } = await runStart({
     args: ['--port', '0', '--mock-port', '0', '--state', join(folder, 'state')],
   }).ready();
@@ -221,7 +222,7 @@ it('passes against `npm start`', { tags: 'slow' }, async () => {
   expect([failed, notChecked], stdout).toEqual([[], []]);
 });
 
-it('passes against `wrangler dev`', { tags: 'slow' }, async () => {
+it('passes against `wrangler dev`', FOR_RELEASE, async () => {
   const port = await reservePort();
   // This file replaces a developer's own .dev.vars.
   const variables = join(folder, 'variables');

@@ -14,6 +14,7 @@ import { behindProxy, type ProxyFault, type ProxyResponse } from '../../support/
 import { runAdmin } from '../../support/product/admin-in-process.ts';
 import { TEST_ENTRY } from '../../support/product/bundles.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 let product: Product;
@@ -230,11 +231,14 @@ describe('behind a proxy', () => {
     ['caches', ['cache-in-front'], sharedCache()],
   ];
 
-  it.each(FAULTS)('that %s, fails %j', async (_, checks, fault) => {
-    const { failed, stdout } = await verifyBehind(fault);
-    expect(failed, stdout).toEqual(checks);
-    expect([await testKeys(), await testPages()]).toEqual([[], 0]);
-  });
+  for (const [index, [what, checks, fault]] of FAULTS.entries()) {
+    const isFirstOfCheck = index === FAULTS.findIndex(([, others]) => others[0] === checks[0]);
+    it(`that ${what}, fails ${checks.join(', ')}`, isFirstOfCheck ? {} : FOR_RELEASE, async () => {
+      const { failed, stdout } = await verifyBehind(fault);
+      expect(failed, stdout).toEqual(checks);
+      expect([await testKeys(), await testPages()]).toEqual([[], 0]);
+    });
+  }
 
   it('that caches every page, does not take its hits for those of Roundel', async () => {
     const cache = sharedCache();
@@ -282,7 +286,7 @@ describe('behind a proxy', () => {
     await product.api.purge({ prefixes: ['https://verify.roundel.invalid/'] });
   });
 
-  it('that hangs, fails that check and finishes the others', { tags: 'slow' }, async () => {
+  it('that hangs, fails that check and finishes the others', FOR_RELEASE, async () => {
     const { failed, passed } = await verifyBehind((request, forward) =>
       request.path.endsWith('/ready') ? new Promise(() => {}) : forward(request),
     );

@@ -11,19 +11,32 @@ import { heldBy, SINGLE_SERVERS, STATES, testsOfHeldState } from '../../states/h
 import { killDuringMigration } from '../../states/killed-migration.ts';
 import { adminCalls } from '../../support/product/admin-calls.ts';
 import { type Product, startProduct } from '../../support/product/product.ts';
+import { FOR_RELEASE, forReleaseUnless } from '../../support/runner/tiers.ts';
 
 const UPGRADES = ['upgraded', 'killed during its migration', 'resized'] as const;
 /** Later releases store their rows in today's layout, so there is no migration to interrupt. */
 const WITH_OLD_ROW_LAYOUT = ['97c10e5', 'fda9bbf'];
+/** CI opens each storage format once. It leaves out these states, whose format another one has too. */
+const OF_REPEATED_FORMAT = ['2eddb832', '9ea1b20f', 'v0.6.0', 'v0.7.0', 'v0.8.0'];
+/** The one state on which CI tries each of the other upgrades. */
+const REPEATED_IN_CI = { 'killed during its migration': 'fda9bbf', resized: '97c10e5' };
+/** All exports have the same format. */
+const OLDEST_EXPORT = 'a6631618';
+
+const optionsOf = (name: string) => (OF_REPEATED_FORMAT.includes(name) ? FOR_RELEASE : {});
 
 for (const name of SINGLE_SERVERS) {
   for (const upgrade of UPGRADES) {
     if (upgrade === 'killed during its migration' && !WITH_OLD_ROW_LAYOUT.includes(name)) continue;
-    const tags = upgrade === 'upgraded' ? [] : ['slow'];
-    describe(`the state of release ${name}, ${upgrade}`, { tags }, () => testsOf(name, upgrade));
+    const options =
+      upgrade === 'upgraded' ? optionsOf(name) : forReleaseUnless(name === REPEATED_IN_CI[upgrade]);
+    describe(`the state of release ${name}, ${upgrade}`, options, () => testsOf(name, upgrade));
   }
   const file = join(STATES, name, 'export.jsonl.gz');
-  if (existsSync(file)) describe(`the export of release ${name}`, () => testsOfExport(name, file));
+  if (existsSync(file))
+    describe(`the export of release ${name}`, name === OLDEST_EXPORT ? {} : FOR_RELEASE, () =>
+      testsOfExport(name, file),
+    );
 }
 
 function testsOfExport(release: string, file: string): void {

@@ -12,6 +12,7 @@ import { groupOf } from '../../model/route-defaults.ts';
 import { type Runner, startRunner } from '../../model/runner.ts';
 import { SHARING_CONTROLS } from '../../model/sharing-coverage.ts';
 import { SLICE_CONTROLS } from '../../model/slices.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 
 const DEFAULT_CONFIGS = 160;
 /** Whether a rare case occurs can depend on timing, so up to this many more are run until each has. */
@@ -31,7 +32,7 @@ const requested = setting('ROUNDEL_TEST_CONFIGS') ?? (seed ? 1 : undefined);
 if (requested) {
   describe(`in ${requested} generated configurations`, () => checkConfigs(seed ?? 1, requested));
 } else {
-  describe(`in ${DEFAULT_CONFIGS} generated configurations`, { tags: 'slow' }, () =>
+  describe(`in ${DEFAULT_CONFIGS} generated configurations`, FOR_RELEASE, () =>
     checkConfigs(1, DEFAULT_CONFIGS),
   );
   // Six each of two groups of route defaults, with all themes that are about the cache.

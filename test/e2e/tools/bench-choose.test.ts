@@ -16,6 +16,7 @@ import { expectSoundPage } from '../../support/clients/sound-page.ts';
 import { processesOfGroup } from '../../support/local/processes-of-group.ts';
 import { startProduct, TEST_ADMIN_TOKEN } from '../../support/product/product.ts';
 import { needs } from '../../support/programs/program-path.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-choosing-'));
@@ -110,7 +111,7 @@ describe('roundel bench choose', () => {
     },
   );
 
-  it('says first that one backend leaves no choice, and compares the example pool', async () => {
+  it('says first that one backend leaves no choice, and compares the example pool', FOR_RELEASE, async () => {
     const pool = { backends: [{ id: 'only', url: 'http://app.invalid' }] };
     const flags = '--strategy peak-ewma --service-ms 20,only=5 --concurrency only=4 --html one.html';
     const { stdout, stderr } = await choose(pool, ...flags.split(' '));
@@ -127,19 +128,30 @@ describe('roundel bench choose', () => {
   it.each([
     ['0.05', true],
     ['400', false],
-  ])('says whether the strategies differ on healthy backends, at %s requests/s', async (rate, isAlike) => {
-    const pool = { backends: backendsAt('http://app.invalid'), strategy: { type: 'random' } };
-    const { stdout } = await choose(pool, '--rate', rate, '--strategy', 'peak-ewma', '--requests', '8000');
-    expect([stdout.includes('change to'), stdout.includes('do not differ')]).toEqual([true, isAlike]);
-  });
+  ])(
+    'says whether the strategies differ on healthy backends, at %s requests/s',
+    FOR_RELEASE,
+    async (rate, isAlike) => {
+      const pool = { backends: backendsAt('http://app.invalid'), strategy: { type: 'random' } };
+      const { stdout } = await choose(pool, '--rate', rate, '--strategy', 'peak-ewma', '--requests', '8000');
+      expect([stdout.includes('change to'), stdout.includes('do not differ')]).toEqual([true, isAlike]);
+    },
+  );
 
-  it('keeps the hash key of a pool that hashes, although other strategies are faster', async () => {
-    const pool = { backends: backendsAt('http://app.invalid'), strategy: { type: 'maglev', key: ['path'] } };
-    const { stdout } = await choose(pool, '--strategy', 'maglev,peak-ewma', '--json');
-    expect(JSON.parse(stdout).recommendation.strategy).toMatchObject(pool.strategy);
-  });
+  it(
+    'keeps the hash key of a pool that hashes, although other strategies are faster',
+    FOR_RELEASE,
+    async () => {
+      const pool = {
+        backends: backendsAt('http://app.invalid'),
+        strategy: { type: 'maglev', key: ['path'] },
+      };
+      const { stdout } = await choose(pool, '--strategy', 'maglev,peak-ewma', '--json');
+      expect(JSON.parse(stdout).recommendation.strategy).toMatchObject(pool.strategy);
+    },
+  );
 
-  it("takes the folder's roundel.json, or an example if that has no pool", async () => {
+  it("takes the folder's roundel.json, or an example if that has no pool", FOR_RELEASE, async () => {
     const poolOf = async () => JSON.parse((await start('--strategy', 'random', '--json').result).stdout).pool;
     const write = (pools: object) => writeFileSync(join(folder, 'roundel.json'), JSON.stringify({ pools }));
     expect(await poolOf()).toBe('example');
@@ -153,7 +165,7 @@ describe('roundel bench choose', () => {
     expect(await poolOf()).toBe('shop');
   });
 
-  it('prints and writes its simulation, and one error, when workerd exits', async () => {
+  it('prints and writes its simulation, and one error, when workerd exits', FOR_RELEASE, async () => {
     const { workerd, errors, output } = await startLongLiveRun('--html', 'failed.html');
     process.kill(workerd, 'SIGKILL');
     const { status, lines } = await errors;
@@ -162,25 +174,36 @@ describe('roundel bench choose', () => {
       expect(text).toMatch(/\* round-robin +100\.0%.*SIGKILL/s);
   });
 
-  it('gives up a live run when the edge falls behind, and keeps the simulation in its JSON', async () => {
-    const { workerd, errors, output } = await startLongLiveRun('--json');
-    process.kill(workerd, 'SIGSTOP');
-    expect(await errors).toEqual({ status: 1, lines: [expect.stringMatching(/^error: .* 10 requests\/s/)] });
-    expect(JSON.parse(output.stdout)).toMatchObject({
-      rows: [{ name: 'round-robin', steady: { p99Ms: expect.any(Number) } }],
-      live: null,
-      error: { code: 'failed', message: expect.stringContaining('10 requests/s') },
-    });
-  });
+  it(
+    'gives up a live run when the edge falls behind, and keeps the simulation in its JSON',
+    FOR_RELEASE,
+    async () => {
+      const { workerd, errors, output } = await startLongLiveRun('--json');
+      process.kill(workerd, 'SIGSTOP');
+      expect(await errors).toEqual({
+        status: 1,
+        lines: [expect.stringMatching(/^error: .* 10 requests\/s/)],
+      });
+      expect(JSON.parse(output.stdout)).toMatchObject({
+        rows: [{ name: 'round-robin', steady: { p99Ms: expect.any(Number) } }],
+        live: null,
+        error: { code: 'failed', message: expect.stringContaining('10 requests/s') },
+      });
+    },
+  );
 
-  it('goes on with a new edge instead of waiting for the backlog of a round that it gave up', async () => {
-    const { pid, workerd, errors, output } = await startLongLiveRun('--strategy', 'random');
-    process.kill(workerd, 'SIGSTOP');
-    await waitUntil(() => output.stderr.split('choose: live').length > 2);
-    expect(() => process.kill(workerd, 0)).toThrow();
-    process.kill(pid, 'SIGTERM');
-    await errors;
-  });
+  it(
+    'goes on with a new edge instead of waiting for the backlog of a round that it gave up',
+    FOR_RELEASE,
+    async () => {
+      const { pid, workerd, errors, output } = await startLongLiveRun('--strategy', 'random');
+      process.kill(workerd, 'SIGSTOP');
+      await waitUntil(() => output.stderr.split('choose: live').length > 2);
+      expect(() => process.kill(workerd, 0)).toThrow();
+      process.kill(pid, 'SIGTERM');
+      await errors;
+    },
+  );
 
   it("takes a deployment's latencies, and keeps its token out of the report", async () => {
     const product = await startProduct({
@@ -212,43 +235,47 @@ describe('roundel bench choose', () => {
     expect(JSON.parse((await run('wrong')).stdout)).toMatchObject({ error: { code: 'failed' } });
   });
 
-  it("runs live without a connection to the user's backends, and leaves nothing behind", async () => {
-    let connections = 0;
-    const own = createServer((_, response) => response.end()).on('connection', () => connections++);
-    await once(own.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void own.close());
-    const { port } = own.address() as AddressInfo;
-    const pool = {
-      backends: backendsAt(`http://127.0.0.1:${port}`),
-      strategy: { type: 'rendezvous', key: ['path'] },
-      health: { path: '/up', port },
-    };
-    const load = ['--rate', '30', '--service-ms', '100', '--isolates', '2', '--live-seconds', '2'];
-    const { status, stdout, stderr, pid } = await choose(
-      pool,
-      ...load,
-      '--strategy',
-      'maglev',
-      '--live',
-      '--json',
-    );
-    expect(status, stderr).toBe(0);
-    const { cells = [] } = (JSON.parse(stdout) as ChooseReport).live ?? {};
-    expect(cells.map(({ name, scenario }) => `${name} ${scenario}`)).toEqual(
-      ['maglev', 'rendezvous'].flatMap((name) => [`${name} steady`, `${name} slow`, `${name} dead`]),
-    );
-    for (const { live, simulated } of cells) {
-      // Each key reaches the same backend as in the simulation. A busy machine can only add to the latency.
-      expect(live).toMatchObject({
-        failureRatio: 0,
-        busiestShare: expect.closeTo(simulated.busiestShare, 6),
-      });
-      expect(live.p50Ms).toBeGreaterThan(0.9 * (simulated.p50Ms ?? Number.NaN));
-    }
-    expect(connections).toBe(0);
-    await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } });
-    expect(connections).toBe(1);
-    await waitUntil(() => processesOfGroup(pid).length === 0);
-    expect(readdirSync(folder).filter((name) => name.startsWith('roundel-choose'))).toEqual([]);
-  });
+  it(
+    "runs live without a connection to the user's backends, and leaves nothing behind",
+    FOR_RELEASE,
+    async () => {
+      let connections = 0;
+      const own = createServer((_, response) => response.end()).on('connection', () => connections++);
+      await once(own.listen(0, '127.0.0.1'), 'listening');
+      onTestFinished(() => void own.close());
+      const { port } = own.address() as AddressInfo;
+      const pool = {
+        backends: backendsAt(`http://127.0.0.1:${port}`),
+        strategy: { type: 'rendezvous', key: ['path'] },
+        health: { path: '/up', port },
+      };
+      const load = ['--rate', '30', '--service-ms', '100', '--isolates', '2', '--live-seconds', '2'];
+      const { status, stdout, stderr, pid } = await choose(
+        pool,
+        ...load,
+        '--strategy',
+        'maglev',
+        '--live',
+        '--json',
+      );
+      expect(status, stderr).toBe(0);
+      const { cells = [] } = (JSON.parse(stdout) as ChooseReport).live ?? {};
+      expect(cells.map(({ name, scenario }) => `${name} ${scenario}`)).toEqual(
+        ['maglev', 'rendezvous'].flatMap((name) => [`${name} steady`, `${name} slow`, `${name} dead`]),
+      );
+      for (const { live, simulated } of cells) {
+        // Each key reaches the same backend as in the simulation. A busy machine can only add to the latency.
+        expect(live).toMatchObject({
+          failureRatio: 0,
+          busiestShare: expect.closeTo(simulated.busiestShare, 6),
+        });
+        expect(live.p50Ms).toBeGreaterThan(0.9 * (simulated.p50Ms ?? Number.NaN));
+      }
+      expect(connections).toBe(0);
+      await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } });
+      expect(connections).toBe(1);
+      await waitUntil(() => processesOfGroup(pid).length === 0);
+      expect(readdirSync(folder).filter((name) => name.startsWith('roundel-choose'))).toEqual([]);
+    },
+  );
 });

@@ -1,6 +1,6 @@
 // What `npm run bench` shows first, and how a signal ends a lab together with the processes that it has started.
 // @module-tag slow
-// @module-tag lab
+// @module-tag release
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';

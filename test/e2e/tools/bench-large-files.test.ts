@@ -5,6 +5,7 @@ import { startRoundel } from '../../../tools/bench/large-files/contenders.ts';
 import { FileOrigin, MIB } from '../../../tools/bench/large-files/file-origin.ts';
 import { readFile } from '../../../tools/bench/large-files/read-file.ts';
 import { seededReads } from '../../../tools/bench/large-files/seeded-reads.ts';
+import { FOR_RELEASE } from '../../support/runner/tiers.ts';
 
 async function started({ onTestFinished }: TestContext) {
   const origin = new FileOrigin(1);
@@ -21,7 +22,7 @@ it('gets no wrong or purged bytes across changes, purges and a kill -9', async (
   expect(counts.complete).toBeGreaterThan(50);
 });
 
-it('notices a cache whose purges do nothing', { tags: 'lab' }, async (context) => {
+it('notices a cache whose purges do nothing', FOR_RELEASE, async (context) => {
   const { origin, url } = await started(context);
   const cache = await startRoundel(url);
   context.onTestFinished(cache.stop);
@@ -35,7 +36,7 @@ it('notices a cache whose purges do nothing', { tags: 'lab' }, async (context) =
 });
 
 it('tells the bytes of one version from those of another, and of another slice', {
-  tags: 'lab',
+  ...FOR_RELEASE,
 }, async (context) => {
   const { origin, url } = await started(context);
   const [old, current] = [origin.publish('/f', 9 * MIB), origin.publish('/f', 9 * MIB)];

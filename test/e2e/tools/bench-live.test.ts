@@ -1,6 +1,6 @@
 // A run of the live lab as a user starts it. test/unit/tools/bench/live.test.ts tests its arithmetic and command line.
 // @module-tag slow
-// @module-tag lab
+// @module-tag release
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';

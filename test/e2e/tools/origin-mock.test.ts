@@ -1,6 +1,7 @@
 // The scripted test origin over real sockets: the same behaviour in Node and as a Worker on miniflare, and in Node also
 // the faults that need direct access to sockets.
 // @module-tag slow
+// @module-tag release
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';

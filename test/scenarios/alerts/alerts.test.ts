@@ -2,6 +2,7 @@
 // and the status say is true. count.ts plays more seeds.
 // @module-tag slow
 import { afterAll, expect, it } from 'vitest';
+import { forReleaseUnless } from '../../support/runner/tiers.ts';
 import { judge } from './judge.ts';
 import type { WatchedSite } from './model.ts';
 import { openPlayer } from './player.ts';
@@ -20,9 +21,15 @@ async function playRight(site: WatchedSite) {
 }
 
 // Site 6 fails in two pools for different causes, and site 33 has a dead backend and no probes.
-it.each([1, 2, 3, 4, 6, 33])('names each fault of site %i truly and in time, and its end', async (seed) => {
-  expect((await playRight(withTwoFaults(seed, false))).failing).not.toEqual([]);
-});
+for (const seed of [1, 2, 3, 4, 6, 33]) {
+  it(
+    `names each fault of site ${seed} truly and in time, and its end`,
+    forReleaseUnless(seed >= 6),
+    async () => {
+      expect((await playRight(withTwoFaults(seed, false))).failing).not.toEqual([]);
+    },
+  );
+}
 
 it.each([
   ['a backend goes on failing after its ejection, while its probes pass', 14],
@@ -35,9 +42,15 @@ it.each([
 });
 
 // Site 5 drains and restarts one server four times.
-it.each([1, 2, 5])('sends nothing for a deploy and stray errors on site %i', async (seed) => {
-  expect((await playRight(controlOf(seed))).messages).toEqual([]);
-});
+for (const seed of [1, 2, 5]) {
+  it(
+    `sends nothing for a deploy and stray errors on site ${seed}`,
+    forReleaseUnless(seed === 5),
+    async () => {
+      expect((await playRight(controlOf(seed))).messages).toEqual([]);
+    },
+  );
+}
 
 it('sends nothing for a deploy that cuts event streams', async () => {
   const { messages, history } = await playRight(controlOf(15));

@@ -1,6 +1,7 @@
 // No visitor reaches a standby while its primary is in use, whether some URLs fail on the primary alone or on both.
 // @module-tag slow
 import { afterAll, expect, it } from 'vitest';
+import { forReleaseUnless } from '../../support/runner/tiers.ts';
 import type { Fetch, History } from '../harm/model/history.ts';
 import { Build } from './build.ts';
 import { costsOf } from './costs.ts';
@@ -19,21 +20,28 @@ function divertedIn({ fetches, events }: History): Fetch[] {
   );
 }
 
-it.each(FAILING_PRIMARIES)(
-  'only the primary fails, and no request is moved or repeated: $summary',
-  async (site) => {
+// CI plays every third site. Each outage has eight, so their layouts take turns.
+for (const [index, site] of FAILING_PRIMARIES.entries()) {
+  const name = `only the primary fails, and no request is moved or repeated: ${site.summary}`;
+  it(name, forReleaseUnless(index % 3 === 0), async () => {
     const history = await build.play(site);
     expect(costsOf(site, history)).toMatchObject({
       failed: expect.toSatisfy((count) => count > 0),
       repeated: 0,
     });
     expect(divertedIn(history)).toEqual([]);
-  },
-);
+  });
+}
 
-it.each(FAILING_ALIKE)('both fail alike, and the primary stays: $summary', async (site) => {
-  const history = await build.play(site);
-  expect(costsOf(site, history).failed).toBeGreaterThan(10);
-  expect(history.events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
-  expect(divertedIn(history)).toEqual([]);
-});
+for (const [index, site] of FAILING_ALIKE.entries()) {
+  it(
+    `both fail alike, and the primary stays: ${site.summary}`,
+    forReleaseUnless(index % 3 === 0),
+    async () => {
+      const history = await build.play(site);
+      expect(costsOf(site, history).failed).toBeGreaterThan(10);
+      expect(history.events.filter(({ type }) => type === 'backend-ejected')).toEqual([]);
+      expect(divertedIn(history)).toEqual([]);
+    },
+  );
+}

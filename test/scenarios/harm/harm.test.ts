@@ -1,5 +1,6 @@
 // Roundel serves no healthy site worse than a plain proxy would.
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { forReleaseUnless } from '../../support/runner/tiers.ts';
 import { generateSite, generateSiteWithCrowd } from './generate/generate-site.ts';
 import { judge } from './judge/assessment.ts';
 import { openNodePlayer, type Player } from './run.ts';
@@ -13,6 +14,7 @@ const QUICK_SEEDS = [37, 38, 49, 52];
 const RARE_SEEDS = [75, 105, 260, 967];
 /** These have a standby, sticky sessions in one and in two processes, and a fallback pool. */
 const CROWD_SEEDS = [13, 182, 294, 358];
+const LAST_SEED_OF_CI = 8;
 const SEEDS = Array.from({ length: Number(process.env.ROUNDEL_TEST_HARM_SEEDS ?? 40) }, (_, i) => i + 1);
 
 let player: Player;
@@ -22,7 +24,8 @@ beforeAll(async () => {
 afterAll(() => player.close());
 
 for (const seed of new Set([...QUICK_SEEDS, ...RARE_SEEDS, ...SEEDS])) {
-  it(`does no harm to site ${seed}`, { tags: QUICK_SEEDS.includes(seed) ? [] : ['slow'] }, async () => {
+  const isInCi = seed <= LAST_SEED_OF_CI || RARE_SEEDS.includes(seed);
+  it(`does no harm to site ${seed}`, QUICK_SEEDS.includes(seed) ? {} : forReleaseUnless(isInCi), async () => {
     const site = generateSite(seed);
     const { violations } = judge(site, await player.play(site));
     expect(violations, `${site.summary}\nnode test/scenarios/harm/print.ts ${seed} --trace\n`).toEqual([]);

@@ -1,5 +1,6 @@
 // The harm test imitates workerd in Node. A gap in that imitation could switch off a part of the product, and its harm too.
 // @module-tag slow
+// @module-tag release
 import { expect, it } from 'vitest';
 import { generateSite } from './generate/generate-site.ts';
 import { openNodePlayer, openWorkerdPlayer, type Player } from './run.ts';

@@ -5,6 +5,7 @@ import type { Status } from '../../../core/control-plane/api/status.ts';
 import { definitionOf, EVENT_TYPES, type EventType } from '../../../core/events/event.ts';
 import { statusText } from '../../../core/monitoring/status/status-text.ts';
 import type { ObjectFault } from '../../../tools/world/world-protocol.ts';
+import { FOR_RELEASE, forReleaseUnless } from '../../support/runner/tiers.ts';
 import { wordOf } from '../harm/generate/audience.ts';
 import { generateSite } from '../harm/generate/generate-site.ts';
 import { times } from '../harm/generate/traits.ts';
@@ -180,9 +181,10 @@ describe('every error of the status', () => {
   });
 
   for (const [index, [kind, name, { calls = [], ...story }, type = kind]] of CASES.entries()) {
+    const isFirstOfKind = index === CASES.findIndex(([other]) => other === kind);
     it(
       `is one alert within 30 s, and so is its end: ${kind}, when ${name}`,
-      index === 0 ? {} : SLOW,
+      index === 0 ? {} : forReleaseUnless(isFirstOfKind),
       async () => {
         const polls = times(50, (i) => 32 + 5 * i);
         const watched = await play({ ...story, untilMs: 280_000, calls: [...calls, ...polls.map(statusAt)] });
@@ -759,7 +761,9 @@ describe('nobody is woken by', SLOW, () => {
     expect([statuses[0]?.problems[0]?.kind, heard]).toEqual(['requests-unrouted', []]);
   });
 
-  it('the healthy sites of the harm test', { timeout: 3_600_000 }, async ({ onTestFinished }) => {
+  it('the healthy sites of the harm test', { timeout: 3_600_000, ...FOR_RELEASE }, async ({
+    onTestFinished,
+  }) => {
     const own = await openNodePlayer();
     onTestFinished(own.close);
     for (const seed of times(Number(process.env.ROUNDEL_TEST_ALERT_SEEDS ?? 20), (i) => i + 1)) {
@@ -786,7 +790,7 @@ describe('nobody is woken by', SLOW, () => {
   });
 });
 
-describe.for([0.2, 20])('after ten healthy minutes at %d requests/s', SLOW, (rate) => {
+describe.for([0.2, 20])('after ten healthy minutes at %d requests/s', FOR_RELEASE, (rate) => {
   // Both stories share the healthy minutes, which take most of the time.
   it('a slow backend is marked within a minute, and a failing checkout is counted from its start', {
     timeout: 600_000,

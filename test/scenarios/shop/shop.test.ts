@@ -2,6 +2,7 @@
 // @module-tag slow
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { forReleaseUnless } from '../../support/runner/tiers.ts';
 import { openNodePlayer, type Player } from '../harm/run.ts';
 import { type Case, casesOf } from './cases.ts';
 import { hasCache, merged } from './model/config.ts';
@@ -51,7 +52,8 @@ it.each([
 
 describe.each(SEEDS)('shop %i', (seed) => {
   for (const { name, draw } of casesOf(seed)) {
-    it(`works behind ${name}`, async () => {
+    // CI plays each published configuration by itself, and the release gate also their combinations.
+    it(`works behind ${name}`, forReleaseUnless(!name.includes(' + ')), async () => {
       const shop = draw();
       const history = await player.play(shop);
       const violations = judge(shop, history);

@@ -10,6 +10,7 @@ import type { Bundle } from '../../../local/bundle/build-bundle.ts';
 import { editsOf } from '../../../tools/simulate/mutants/mutant.ts';
 import { startMeter } from '../../../tools/world/node/testbed.ts';
 import type { WorldResult } from '../../../tools/world/world-protocol.ts';
+import { FOR_RELEASE, forReleaseUnless } from '../../support/runner/tiers.ts';
 import { bundleWorld, EDGE_MUTANTS, GRACE_MUTANTS, OUTAGE_MUTANTS } from './edge-mutants.ts';
 import { checkGrace, GRACE_CONFIG, graceRunOf } from './grace-run.ts';
 import { checkOutage, OUTAGE_CONFIG, outageRunOf } from './outage-run.ts';
@@ -58,18 +59,22 @@ describe('after a confirmed purge and the staleness bound', () => {
     expect([violations, result.contents.at(-1)?.versions]).toEqual([[], [1]]);
   });
 
-  it.each(SEEDS)('an isolate with grace is late for one second at most, with seed %i', async (seed) => {
-    const { late, violations } = await playGrace(bundle, seed);
-    expect(violations).toEqual([]);
-    expect(late).toBeGreaterThan(10);
-  });
+  for (const seed of SEEDS) {
+    const options = forReleaseUnless(seed === SEEDS[0]);
 
-  it.each(SEEDS)('an outage fails no page, and is late within the grace only, with seed %i', async (seed) => {
-    const { late, purgeStatuses, violations } = await playOutage(bundle, seed);
-    expect(violations).toEqual([]);
-    expect(late).toBeGreaterThan(10);
-    expect(purgeStatuses).toEqual([200, 503, 503, 504]);
-  });
+    it(`an isolate with grace is late for one second at most, with seed ${seed}`, options, async () => {
+      const { late, violations } = await playGrace(bundle, seed);
+      expect(violations).toEqual([]);
+      expect(late).toBeGreaterThan(10);
+    });
+
+    it(`an outage fails no page, and is late within the grace only, with seed ${seed}`, options, async () => {
+      const { late, purgeStatuses, violations } = await playOutage(bundle, seed);
+      expect(violations).toEqual([]);
+      expect(late).toBeGreaterThan(10);
+      expect(purgeStatuses).toEqual([200, 503, 503, 504]);
+    });
+  }
 
   it.each(SEEDS)('no request gets an older version, with seed %i', async (seed) => {
     const { result, violations } = await play(bundle, seed);
@@ -86,7 +91,7 @@ describe('after a confirmed purge and the staleness bound', () => {
   });
 });
 
-describe('the check catches the mutant', () => {
+describe('the check catches the mutant', FOR_RELEASE, () => {
   it.for(GRACE_MUTANTS.map((mutant, i) => ({ ...mutant, i })))('$name', async ({ shows, i, ...mutant }) => {
     const { violations } = await playGrace(
       await bundleWorld(join(scratch, `grace-${i}`), editsOf(mutant)),

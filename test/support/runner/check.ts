@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { Argument, Command } from 'commander';
 import { repository } from '../../../local/support/repository.ts';
-import { CLUSTER, QUICK, realTimeFolders, VIRTUAL_TIME } from './parts.ts';
+import { checkParts } from './parts.ts';
 import { runParts } from './run-parts.ts';
 
 const END_TO_END_FOLDERS = readdirSync(join(repository, 'test/e2e'));
@@ -23,13 +23,4 @@ const program = new Command('npm run check --')
     { from: 'user' },
   );
 
-const folders = program.args
-  .filter((name) => name !== 'cluster')
-  .map((name) => (name === 'workerd' ? 'test/workerd/' : `test/e2e/${name}/`));
-const parts = [
-  QUICK,
-  VIRTUAL_TIME,
-  ...(folders.length > 0 ? [realTimeFolders(folders)] : []),
-  ...(program.args.includes('cluster') ? [CLUSTER] : []),
-];
-process.exitCode = (await runParts(parts, repository)).hasPassed ? 0 : 1;
+process.exitCode = (await runParts(checkParts(program.args), repository)).hasPassed ? 0 : 1;

@@ -10,8 +10,34 @@ export const SMOKE_FILES = [
   'site-rules/basics',
 ];
 
+/**
+ * The files of test/e2e that CI runs as on Cloudflare's network, instead of on plain workerd. None of their tests is
+ * skipped there, and they have found the most there for their time.
+ */
+export const ON_CLOUDFLARE_IN_CI = [
+  'cache/attacks',
+  'cache/cookies',
+  'cache/crawls',
+  'cache/moves',
+  'cache/outage',
+  'cache/purges',
+  'cache/ranges',
+  'cache/sharing',
+  'cache/sliced-streams',
+  'cache/transparency',
+  'cache/waits',
+  'load-balancing/attempts',
+  'site-rules/access-isolation',
+];
+
 export const TIERS = [
   { name: 'slow', description: 'left out of `npm test` and `npm run test:integration`' },
-  { name: 'lab', description: 'a slow test of a benchmark lab, left to the release gate' },
+  { name: 'release', description: 'a slow test that CI leaves to `npm run check` and the release gate' },
   { name: 'registry', description: 'needs the npm registry, left to the release gate' },
 ] satisfies TestTagDefinition[];
+
+/** Options for a test or suite that repeats what another one shows in CI, or that tests a tool. */
+export const FOR_RELEASE = { tags: ['slow', 'release'] };
+
+/** Options for a row of a slow table, of which CI runs a fixed part. */
+export const forReleaseUnless = (isInCi: boolean) => (isInCi ? { tags: ['slow'] } : FOR_RELEASE);

@@ -1,5 +1,6 @@
 // What `.ci/run` does about failed test files, through real runs of vitest on planted flakes and faults.
 // @module-tag slow
+// @module-tag release
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,5 +1,6 @@
 // The test report and the handling of missing programs, through real runs of vitest on small test files.
 // @module-tag slow
+// @module-tag release
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

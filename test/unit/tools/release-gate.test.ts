@@ -33,7 +33,7 @@ it('runs every test file once, apart from the end-to-end tests, the cluster and 
   const isTest = (path: string) =>
     /^test\/(?!exports\/|e2e\/|cluster\/|simulation\/profiles).*\.test\.ts$/.test(path);
   const run = steps
-    .filter(({ name }) => name !== 'lab-tests')
+    .filter(({ name }) => !name.startsWith('tagged:'))
     .flatMap(({ command, tests }) => tests ?? command)
     .filter(isTest);
   expect(run.sort()).toEqual([...tree.keys()].filter(isTest));
@@ -43,9 +43,9 @@ it('runs the tests that CI leaves out', () => {
   const clients = [...tree.keys()].filter((path) => /^test\/clients\/.*\.test\.ts$/.test(path));
   expect(testsOf('clients')).toEqual(clients);
   expect(testsOf('registry')).toContain('test/e2e/docs/getting-started.test.ts');
-  expect(testsOf('lab-tests')).toEqual(
-    expect.arrayContaining(['test/e2e/tools/bench-live.test.ts', 'test/unit/tools/bench/live.test.ts']),
-  );
+  const mayBeTagged = (path: string) => /^test\/(?!exports\/|clients\/).*\.test\.ts$/.test(path);
+  const ofRepository = steps.find(({ name }) => name === 'repository')?.command.filter(mayBeTagged) ?? [];
+  expect([...testsOf('tagged'), ...ofRepository].sort()).toEqual([...tree.keys()].filter(mayBeTagged));
   expect(steps.find(({ name }) => name === 'mutants')?.command).toContain('--mutants');
   expect(steps.filter(({ tests }) => tests?.length === 0)).toEqual([]);
 });
@@ -71,6 +71,8 @@ it('checks each of its labs, and leaves out one that measures only speed', () =>
 it('repeats only an edited test', () => {
   expect(dueAfterEditing('test/e2e/key-value/locks.test.ts')).toEqual([
     ...ALWAYS,
+    // With two processes, and for its tests with the tag `release`.
+    'test/e2e/key-value/locks.test.ts',
     'test/e2e/key-value/locks.test.ts',
   ]);
 });

@@ -1,5 +1,6 @@
 // Resuming the release tests, in a real git repository.
 // @module-tag slow
+// @module-tag release
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -17,6 +17,7 @@ import { EVICTION_POLICIES } from '../../../../tools/bench/harness/eviction/poli
 import { simulate } from '../../../../tools/bench/harness/eviction/simulate.ts';
 import { parseTrace, readTrace, type Trace } from '../../../../tools/bench/harness/eviction/trace.ts';
 import { PriorityHeap } from '../../../../tools/bench/support/priority-heap.ts';
+import { FOR_RELEASE } from '../../../support/runner/tiers.ts';
 import { referenceMissRatios } from '../../../support/tools/reference-caches.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'roundel-traces-'));
@@ -225,7 +226,7 @@ describe('the comparison of cache policies', () => {
   });
 });
 
-describe('on trace files', { tags: ['slow', 'lab'] }, () => {
+describe('on trace files', FOR_RELEASE, () => {
   function generatedFiles(): string[] {
     return syntheticTraces({ seed: 1, quick: true })
       .filter(({ name }) => /(zipf|zipf-even|scan-even)$/.test(name))
@@ -278,7 +279,7 @@ describe('on trace files', { tags: ['slow', 'lab'] }, () => {
   });
 });
 
-describe('npm run bench -- cache', { tags: ['slow', 'lab'] }, () => {
+describe('npm run bench -- cache', FOR_RELEASE, () => {
   const main = fileURLToPath(new URL('../../../../tools/bench/main.ts', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, [main, 'cache', ...args], {

@@ -1,6 +1,6 @@
 // The comparison runner, with its load generator and real origins as contenders.
 // @module-tag slow
-// @module-tag lab
+// @module-tag release
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -1,6 +1,6 @@
 // The incidents lab with real processes: each balancer has the feature that its incident is about, and a fault is counted.
 // @module-tag slow
-// @module-tag lab
+// @module-tag release
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { repository } from '../../../../local/support/repository.ts';
 import { Testbed } from '../../../../tools/bench/harness/testbed.ts';

@@ -21,6 +21,7 @@ import { startLoop } from '../../../../tools/bench/load/open-loop.ts';
 import { type OpenResult, openRound } from '../../../../tools/bench/load/open-round.ts';
 import { ResponseReader } from '../../../../tools/bench/load/response-reader.ts';
 import { describeEnvironment } from '../../../../tools/bench/report/environment.ts';
+import { FOR_RELEASE } from '../../../support/runner/tiers.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 
 const stops: (() => void)[] = [];
@@ -131,7 +132,7 @@ describe('the open loop, which sends at a fixed rate', () => {
   const STALL_MS = 400;
 
   it('counts the time that requests wait because the server has stalled, even before they are sent', {
-    tags: ['slow', 'lab'],
+    ...FOR_RELEASE,
   }, async () => {
     let served = 0;
     let stalledAt = 0;
@@ -463,7 +464,7 @@ describe('other proxies in the comparison', () => {
   });
 });
 
-describe('npm run bench -- live', { tags: ['slow', 'lab'] }, () => {
+describe('npm run bench -- live', FOR_RELEASE, () => {
   const root = fileURLToPath(new URL('../../../..', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, ['tools/bench/main.ts', 'live', ...args], { cwd: root, encoding: 'utf8' });

@@ -16,6 +16,7 @@ import {
   type Visit,
 } from '../../../../tools/bench/offload/visitors.ts';
 import { type SlowRun, waitFigures, waitNumbers } from '../../../../tools/bench/offload/waits.ts';
+import { FOR_RELEASE } from '../../../support/runner/tiers.ts';
 
 describe('the offload lab', () => {
   it('measures the first recipe of the caching guide', () => {
@@ -68,27 +69,22 @@ describe('the offload lab', () => {
     expect(judge(visit, WITH_TTL, { ...page, ...received })).toBe(verdict);
   });
 
-  it.each(STYLES)(
-    'counts one fetch for each request without a cache: $name',
-    { tags: ['slow', 'lab'] },
-    async (style) => {
-      const site = new Site();
-      onTestFinished(() => site.stop());
-      let purges = 0;
-      const direct = { url: await site.listen(), purgeAll: async () => purges++ };
-      const periods = periodsOf('', 1, 2, 50).map((period) => ({
-        ...period,
-        crowd: period.crowd.slice(0, 2),
-      }));
-      const { fetches, bytes, verdicts } = await play(direct, site, style, periods);
-      const all = periods.flatMap(({ crowd, visits }) => [...crowd, ...visits]);
-      for (const kind of KINDS)
-        expect(fetches[kind] ?? 0).toBe(all.filter((one) => one.kind === kind).length);
-      expect(verdicts).toEqual({ right: 104, leaked: 0, anonymous: 0, wrong: 0 });
-      expect(bytes).toBeGreaterThan(100_000);
-      expect(purges).toBe(1);
-    },
-  );
+  it.each(STYLES)('counts one fetch for each request without a cache: $name', FOR_RELEASE, async (style) => {
+    const site = new Site();
+    onTestFinished(() => site.stop());
+    let purges = 0;
+    const direct = { url: await site.listen(), purgeAll: async () => purges++ };
+    const periods = periodsOf('', 1, 2, 50).map((period) => ({
+      ...period,
+      crowd: period.crowd.slice(0, 2),
+    }));
+    const { fetches, bytes, verdicts } = await play(direct, site, style, periods);
+    const all = periods.flatMap(({ crowd, visits }) => [...crowd, ...visits]);
+    for (const kind of KINDS) expect(fetches[kind] ?? 0).toBe(all.filter((one) => one.kind === kind).length);
+    expect(verdicts).toEqual({ right: 104, leaked: 0, anonymous: 0, wrong: 0 });
+    expect(bytes).toBeGreaterThan(100_000);
+    expect(purges).toBe(1);
+  });
 
   it("compares without the bots' fetches, counts only Roundel's leaks, and omits a skipped nginx", () => {
     const run = (contender: ContenderName, fetches: Run['fetches'], leaked: number): Run => ({

@@ -1,5 +1,6 @@
 // The queue lab with backends that refuse when they are busy (--refuse-from).
 // @module-tag slow
+// @module-tag release
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, describe, expect, it } from 'vitest';

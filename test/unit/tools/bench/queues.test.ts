@@ -11,6 +11,7 @@ import {
   simulateQueues,
 } from '../../../../tools/bench/queues/simulate-queues.ts';
 import { WORKLOADS, type Workload } from '../../../../tools/bench/queues/workloads.ts';
+import { FOR_RELEASE } from '../../../support/runner/tiers.ts';
 
 const contender = (name: string): Contender => {
   const found = CONTENDERS.find((one) => one.name === name);
@@ -73,7 +74,7 @@ function twoChoicesTail(load: number, time: number): number {
   return tail;
 }
 
-describe('the queue simulation', { tags: 'slow' }, () => {
+describe('the queue simulation', FOR_RELEASE, () => {
   // Each tolerance is three times the scatter of the figure over eight seeds: 1.3, 0.07, 0.75 and 0.03 service times.
 
   it('has the p99 that M/M/1 predicts for a hundred random queues: ln 100 / (1 − ρ), 23.0', () => {
@@ -205,7 +206,7 @@ describe('the queue simulation', { tags: 'slow' }, () => {
   });
 });
 
-describe('npm run bench -- queues', { tags: 'slow' }, () => {
+describe('npm run bench -- queues', FOR_RELEASE, () => {
   const root = fileURLToPath(new URL('../../../..', import.meta.url));
   const bench = (...args: string[]) =>
     spawnSync(process.execPath, ['tools/bench/main.ts', 'queues', ...args], { cwd: root, encoding: 'utf8' });

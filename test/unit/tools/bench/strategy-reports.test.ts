@@ -1,6 +1,7 @@
 // The reports that users get from `roundel bench`: their intervals against queueing theory, the programs that they
 // measure, and what their tables and plots show.
 // @module-tag slow
+// @module-tag release
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,6 +1,7 @@
 // The world lab: its traffic, distances, caches and counts match its description. Time is simulated, so waits are
 // exact.
 // @module-tag slow
+// @module-tag release
 
 import { beforeAll, describe, expect, it } from 'vitest';
 import { cpuTimesOf } from '../../../../tools/bench/world/cpu-time.ts';
