@@ -117,6 +117,7 @@ export const CACHE_CONTROLS: Record<string, Control> = {
     one.route.cache.staleWhileRevalidateSeconds && followsOthersPage(one, all),
   'credential and a heuristic TTL': (one) =>
     silentWith(one)[0] &&
+    one.route.cache.heuristics &&
     one.source?.reply.headers['last-modified'] &&
     !routeTtl(one.route, one.source.reply),
   "credential and a route's TTL": (one) =>

@@ -22,7 +22,8 @@ export const routeTtl = ({ cache }: Route, { status }: Reply): number | undefine
 /** The longest that a response may be fresh after its arrival. Negative if it was stale before. */
 export function freshSeconds(route: Route, reply: Reply): number {
   const { minTtlSeconds = Number.NEGATIVE_INFINITY, maxTtlSeconds = DAY } = route.cache;
-  const ttl = explicitTtl(reply) ?? routeTtl(route, reply) ?? (reply.headers['last-modified'] ? DAY : 0);
+  const guessed = route.cache.heuristics && reply.headers['last-modified'] ? DAY : 0;
+  const ttl = explicitTtl(reply) ?? routeTtl(route, reply) ?? guessed;
   return Math.min(Math.max(ttl - Number(reply.headers.age ?? 0), minTtlSeconds), maxTtlSeconds);
 }
 

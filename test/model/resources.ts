@@ -37,7 +37,7 @@ const EXPIRING_KINDS: readonly Kind[] = [
   { name: 'price', headers: short(', must-revalidate') },
 ];
 
-/** Personal, and safe in a shared cache only as long as every use is validated. */
+/** Personal, and safe only as long as every request reaches the origin. */
 const NEVER_FRESH_KINDS: readonly Kind[] = Object.entries({
   dashboard: 'public, max-age=0',
   settings: 'public',

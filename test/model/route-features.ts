@@ -174,6 +174,8 @@ const FOR_CREDENTIALS: readonly ((route: Route) => unknown)[] = [
   },
 ];
 
+const OPTED_IN = { enabled: true, heuristics: true, requestDirectives: true };
+
 /** For routes without `respond`. pools.ts describes the pools. */
 export const FORWARDING: readonly Feature[] = [
   oneOf(1, route, ...inPools('fetch', 'socket', 'disabled')),
@@ -229,7 +231,7 @@ export const FORWARDING: readonly Feature[] = [
   of('removals', oneOf(0.06, request, { removeQuery: ['utm_*'] }, { removeQuery: ['page', 'utm_id'] })),
   of('bodies', oneOf(0.05, request, { bodyBytesMax: 10 }, { bodyBytesMax: 10 }, { bodyBytesMax: 0 })),
   oneOf(0.1, response, { removeHeaders: ['Vary', 'Cache-Control'] }),
-  oneOf(0.85, cache, { enabled: true }),
+  oneOf(0.85, cache, { enabled: true }, OPTED_IN, OPTED_IN),
   oneOf(
     0.6,
     cache,

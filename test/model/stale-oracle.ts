@@ -15,7 +15,7 @@ export function staleFor(one: Case): number {
 }
 
 const directivesOf = ({ route, request }: Case): HeaderMap =>
-  route.cache.requestDirectives === false ? {} : request.headers;
+  route.cache.requestDirectives ? request.headers : {};
 
 export function demandsValidation(one: Case): boolean {
   const directives = directivesOf(one);

@@ -74,6 +74,7 @@ export interface Route {
     purgeAllow?: string[];
     staleWhileRevalidateSeconds?: number;
     staleIfErrorSeconds?: number;
+    heuristics?: boolean;
     requestDirectives?: boolean;
     maxObjectBytes?: number;
     sessionCookies?: readonly string[];

@@ -277,10 +277,10 @@ describe('a response that may not be stored', () => {
 });
 
 describe('a stored response that must be revalidated', () => {
-  it('is revalidated with its validator and becomes fresh again', async () => {
+  it('is revalidated with its validator', async () => {
     const path = newPath('stale');
-    origin().script({ on: path, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nhello' });
-    await request('cached.test', { path });
+    origin().script({ on: path, answer: '200\nCache-Control: max-age=30\nAge: 40\nETag: "v1"\n\nhello' });
+    await requestSettled('cached.test', { path });
     const second = await request('cached.test', { path });
     expect(second.headers['cache-status']).toMatch(/^Roundel; fwd=\S+; fwd-status=304/);
     expect([second.status, second.body.toString()]).toEqual([200, 'hello']);
@@ -308,7 +308,11 @@ describe('a stored response that must be revalidated', () => {
 
   it('is replaced when the origin has another', async () => {
     const path = newPath('stale');
-    origin().script({ on: path, times: 1, answer: '200\nCache-Control: max-age=0\nETag: "v1"\n\nold' });
+    origin().script({
+      on: path,
+      times: 1,
+      answer: '200\nCache-Control: max-age=30\nAge: 40\nETag: "v1"\n\nold',
+    });
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nETag: "v2"\n\nnew' });
     await requestSettled('cached.test', { path });
     expect((await requestSettled('cached.test', { path })).body.toString()).toBe('new');
@@ -321,10 +325,11 @@ describe('a stored response that must be revalidated', () => {
     origin().script({
       on: path,
       times: 1,
-      answer: '200\nCache-Control: max-age=0, must-revalidate\nETag: "v1"\n\nold',
+      answer: '200\nCache-Control: max-age=600, must-revalidate\nETag: "v1"\n\nold',
     });
     origin().script({ on: path, fault: 'reset' });
-    await request('cached.test', { path });
+    await requestSettled('cached.test', { path });
+    await site.product.api.purge({ urls: [`http://cached.test${path}`], soft: true, guarantee: 'strict' });
     expect(await problemOf(request('cached.test', { path }))).toMatchObject({
       status: 504,
       code: 'cannot-revalidate',
@@ -333,10 +338,16 @@ describe('a stored response that must be revalidated', () => {
 
   it('is not served when the origin returns an error', async () => {
     const path = newPath('stale');
-    origin().script({ on: path, times: 1, answer: '200\nCache-Control: no-cache\nETag: "v1"\n\nold' });
+    origin().script({
+      on: path,
+      times: 1,
+      answer: '200\nCache-Control: max-age=600, must-revalidate\n\nold',
+    });
     origin().script({ on: path, answer: '500\n\nbroken' });
-    await request('cached.test', { path });
-    expect((await request('cached.test', { path })).status).toBe(500);
+    await requestSettled('cached.test', { path });
+    await site.product.api.purge({ urls: [`http://cached.test${path}`], soft: true, guarantee: 'strict' });
+    const { status, headers } = await request('cached.test', { path });
+    expect([status, headers['cache-status']]).toEqual([500, expect.stringContaining('fwd=stale')]);
   });
 });
 

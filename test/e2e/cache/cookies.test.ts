@@ -37,7 +37,7 @@ beforeAll(async () => {
     id,
     match: { hosts: [`${id}.test`] },
     pool,
-    cache: { enabled: true, ...more },
+    cache: { enabled: true, heuristics: true, ...more },
   });
   const routes = [
     assetRoute(),

@@ -29,7 +29,7 @@ let product: Product;
 
 beforeAll(async () => {
   const backends = [{ id: 'a', url: origin.url }];
-  const cache = { enabled: true, maxObjectBytes: 25 * MIB, defaultTtlSeconds: 600 };
+  const cache = { enabled: true, maxObjectBytes: 25 * MIB, defaultTtlSeconds: 600, requestDirectives: true };
   product = await startProduct({
     edges: 2,
     entry: TEST_ENTRY,

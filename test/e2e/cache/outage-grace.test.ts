@@ -32,7 +32,7 @@ const origin = useOrigin(({ url = '', headers }, response) => {
 
 let product: Product;
 beforeAll(async () => {
-  const cache = { enabled: true, graceSeconds: 3_600, sessionCookies: ['session'] };
+  const cache = { enabled: true, graceSeconds: 3_600, sessionCookies: ['session'], requestDirectives: true };
   const route = (id: string) => ({ id, match: { paths: [`/${id}`] }, pool: 'web', cache });
   product = await startProduct({
     edges: 2,

@@ -36,7 +36,11 @@ beforeAll(async () => {
         pool: 'old',
         cache: { enabled: true, sessionCookies: [] },
       },
-      { id: 'new', pool: 'web', cache: { enabled: true, sessionCookies: ['@common', 'mine'] } },
+      {
+        id: 'new',
+        pool: 'web',
+        cache: { enabled: true, heuristics: true, sessionCookies: ['@common', 'mine'] },
+      },
     ],
   };
   product = await startProduct({ entry: TRACED_ENTRY, config });
@@ -82,7 +86,7 @@ it("a signed-in user's files and pages are not stored, even if they are public",
 it.each([
   ['text/html', true],
   ['text/css', false],
-])('%s without a TTL is kept for at most a minute: %s', async (type, isBrief) => {
+])('with heuristics, %s without a TTL is kept for at most a minute: %s', async (type, isBrief) => {
   const query = new URLSearchParams({ type, 'last-modified': new Date(0).toUTCString() });
   const { headers } = await untilHit('new.test', `/file?${query}`);
   expect(Number(/ttl=(\d+)/.exec(`${headers['cache-status']}`)?.[1]) <= 60).toBe(isBrief);

@@ -8,8 +8,8 @@ const TTL = { defaultTtlSeconds: 600 };
 const site = staleSite([
   { id: 'ttl', cache: TTL },
   { id: 'admin', match: { hosts: ['plain.test'], paths: ['/admin/*'] }, cache: { enabled: false } },
-  { id: 'plain' },
-  { id: 'background', cache: { staleWhileRevalidateSeconds: 600 } },
+  { id: 'plain', cache: { heuristics: true } },
+  { id: 'background', cache: { staleWhileRevalidateSeconds: 600, requestDirectives: true } },
   { id: 'keyed', cache: { ...TTL, key: { headers: ['X-API-Key'] } } },
   { id: 'shared', cache: { ...TTL, shareWithCredentials: true } },
   {
@@ -28,14 +28,14 @@ describe('a page for a known client that was never fresh', () => {
     'public',
     's-maxage=0',
     'max-age=0, stale-if-error=600, stale-while-revalidate=600',
+    'public, max-age=0, stale-if-error=600, stale-while-revalidate=600',
   ];
 
-  it.each(NEVER_FRESH)('reaches nobody else without validation: %s', async (control) => {
+  it.each(NEVER_FRESH)('reaches nobody else: %s', async (control) => {
     const othersGet = async (headers: Record<string, string>) => {
       const page = site.page('background');
       page.serve(response(200, 'orders', `Cache-Control: ${control}`, 'ETag: "1"'));
-      // Only a public page is stored for a known client at all.
-      const isStored = control.includes('public') || Object.keys(headers).length === 0;
+      const isStored = control.includes('stale-') && Object.keys(headers).length === 0;
       await (isStored
         ? page.store(headers)
         : page.get({ headers }).then(() => site.product.settled(page.path)));

@@ -111,25 +111,17 @@ describe('a route with a cache', () => {
   it.each([
     ['no caching headers', '', 2],
     ['only an ETag', 'ETag: "a"\n', 2],
-    [
-      'a Last-Modified of just now',
-      `Last-Modified: ${new Date(0).toUTCString()}\nDate: ${new Date(0).toUTCString()}\n`,
-      2,
-    ],
-    ['an Expires in the past', 'Expires: 0\nLast-Modified: Sun, 06 Nov 1994 08:49:37 GMT\n', 2],
-    ['a Last-Modified of long ago', 'Last-Modified: Sun, 06 Nov 1994 08:49:37 GMT\n', 1],
-  ])(
-    'gives a response without a lifetime one only if RFC 9111 §4.2.2 allows it: %s',
-    async (_what, fields, fetchCount) => {
-      const path = newPath('outside');
-      origin().script({ on: path, answer: `200\n${fields}\nx` });
-      for (let i = 0; i < 2; i++) {
-        const { status, body } = await request('cached.test', { path });
-        expect([status, body.toString()]).toEqual([200, 'x']);
-      }
-      expect(sent(path)).toHaveLength(fetchCount);
-    },
-  );
+    ['a Last-Modified of long ago', 'Last-Modified: Sun, 06 Nov 1994 08:49:37 GMT\n', 2],
+    ['a TTL', 'Cache-Control: max-age=600\n', 1],
+  ])('guesses no TTL: a response with %s', async (_what, fields, fetchCount) => {
+    const path = newPath('outside');
+    origin().script({ on: path, answer: `200\n${fields}\nx` });
+    for (let i = 0; i < 2; i++) {
+      const { status, body } = await request('cached.test', { path });
+      expect([status, body.toString()]).toEqual([200, 'x']);
+    }
+    expect(sent(path)).toHaveLength(fetchCount);
+  });
 
   it('returns 502 if the origin hangs up, after a single attempt if the pool allows only one', async () => {
     const path = newPath('outside');

@@ -13,7 +13,7 @@ beforeAll(async () => {
     mocks: 1,
     config: ([origin]) => ({
       pools: { web: { backends: [{ id: 'a', url: origin?.url ?? '' }] } },
-      routes: routes({ minTtlSeconds: 1_000 }),
+      routes: routes({ minTtlSeconds: 1_000, requestDirectives: true }),
       shards: { count: 1, replicas: 1 },
     }),
   });

@@ -174,13 +174,9 @@ describe('a JSON API', () => {
     expect((await send('/notes')).status).toBe(401);
   });
 
-  it('revalidates what the application marks no-cache', async () => {
-    await waitUntil(async () => (await send('/comments')).forwarded?.status === 304);
-    expect(await send('/comments')).toMatchObject({
-      status: 200,
-      body: '"comments"',
-      forwarded: { status: 304 },
-    });
+  it('forwards every request for what the application marks no-cache', async () => {
+    for (let i = 0; i < 3; i++)
+      expect(await send('/comments')).toMatchObject({ body: '"comments"', forwarded: { status: 200 } });
   });
 
   it('invalidates the lists of a group after a successful write only', async () => {

@@ -46,7 +46,12 @@ beforeAll(async () => {
           id: 'site',
           match: { methods: ['GET'] },
           pool: 'web',
-          cache: { enabled: true, maxObjectBytes: 100_000, key: { query: { exclude: ['fbclid'] } } },
+          cache: {
+            enabled: true,
+            requestDirectives: true,
+            maxObjectBytes: 100_000,
+            key: { query: { exclude: ['fbclid'] } },
+          },
         },
       ],
     }),

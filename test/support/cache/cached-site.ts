@@ -83,7 +83,8 @@ export function cachedSite(env: Readonly<Record<string, string>> = {}) {
 
 function configFor(origins: readonly RunningOrigin[]): ConfigDocument {
   const backends = origins.map(({ url }, i) => ({ id: 'ab'[i] ?? '', url }));
-  const cached = { enabled: true, maxObjectBytes: 600_000 };
+  // Some tests make the cache ask the origin with a reload.
+  const cached = { enabled: true, maxObjectBytes: 600_000, requestDirectives: true };
   return {
     pools: {
       web: { backends: backends.slice(0, 1) },
