@@ -113,9 +113,7 @@ function respond(
 ): PlannedResponse {
   const headers = headersOf(request);
   const requestId = headers['x-trace'] ?? '';
-  // The edge confirms a withdrawal with a request of its own, which has no trace. No client gets that response.
-  const seed = requestId || /site(\d+)/.exec(headers['x-forwarded-host'] ?? '')?.[1];
-  const history = histories.get(Number.parseInt(seed ?? '', 10));
+  const history = histories.get(Number.parseInt(requestId, 10));
   if (isAuthPool(pool)) {
     const { url: path = '' } = request;
     history?.questions.push({ requestId, pool, member, path, headers });

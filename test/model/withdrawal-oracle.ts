@@ -5,7 +5,7 @@ import { confirmedIn, freshSeconds } from './freshness.ts';
 import { identityNamesOf } from './identity-oracle.ts';
 import { isIn, PAGE_STATES, WITHDRAWALS } from './page-states.ts';
 import { keyOf, normalHost } from './route-meaning.ts';
-import { isAfterLongPause, secondsBetween } from './timeline.ts';
+import { secondsBetween } from './timeline.ts';
 import type { Delivery } from './types.ts';
 
 /** Equal for the variants of one cache entry. A fallback pool has separate entries for each pool that it stands in for. */
@@ -56,15 +56,11 @@ function mayHaveFresh(seen: Delivery, all: readonly Case[]): boolean {
   });
 }
 
-/** A user's private page, seconds before, may have used up the rate at which the edge confirms this status. */
-const mayBeUnconfirmed = ({ reply, period }: Delivery): boolean =>
-  reply.status === 200 && !isAfterLongPause(period);
-
 export function* withdrawal(one: Case, all: readonly Case[]): Faults {
   const { source } = one;
   if (!source || source.period === one.period.number) return;
   const seen = withdrawalsBefore(one, source, all).find(
-    (sent) => sent.period > confirmedIn(source, one) && !mayHaveFresh(sent, all) && !mayBeUnconfirmed(sent),
+    (sent) => sent.period > confirmedIn(source, one) && !mayHaveFresh(sent, all),
   );
   if (seen) yield `served after a ${seen.state}: request ${seen.requestId} saw it`;
 }

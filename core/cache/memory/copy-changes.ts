@@ -46,7 +46,7 @@ export function displaces(next: string, other: string): boolean {
 /** Lists what to leave out, so that a property which is added later counts. */
 function contentOf(stored: StoredResponse): string {
   const { requestedAt, receivedAt, sentAt, dateAt, bornAt, freshUntilAt, ...untimed } = stored;
-  const { fetcher, mayBePersonal, credentialsHash, digest, fields, ...rest } = untimed;
+  const { mayBePersonal, credentialsHash, digest, fields, ...rest } = untimed;
   return JSON.stringify([byName(Object.entries(rest)), byName(fields.filter(isOfContent))]);
 }
 

@@ -8,7 +8,6 @@ import { type Fields, fieldValue } from '../../http/fields.ts';
 import { fallbackOf } from '../fallback.ts';
 import { PART_FIELDS, partOf, withAcceptRanges } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
-import { identityOf } from '../request-identity.ts';
 import type { SlicedBody, StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { ACCEPT_ENCODING, fieldsToSelect } from '../variants.ts';
@@ -116,8 +115,8 @@ export type RangeClass =
   | 'own'
   /** The origin has another version, or sends other bytes. The head must go. */
   | 'changed'
-  /** The origin has withdrawn the file, or refuses only this client. */
-  | 'unconfirmed'
+  /** The origin has withdrawn the file, or refuses only this client. The head is stale, and must go. */
+  | 'withdrawn'
   /** The response says nothing about the file that other clients get. */
   | 'failed';
 
@@ -133,9 +132,11 @@ export function classifyRange(
 ): RangeClass {
   const { status, fields } = exchange.response;
   if (status === 416 && fallbackOf(exchange) === null) return 'changed';
-  if (!isAboutResource(head, exchange) || refusesOnlyClient(head, exchange)) return 'failed';
+  if (!isAboutResource(head, exchange)) return 'failed';
+  // One viewer, such as a bot or one whose link has expired, must not take a fresh file from all others.
+  const refused = head.freshUntilAt > exchange.receivedAt ? 'failed' : 'withdrawn';
   // A private response must not go out under the headers of a public one.
-  if ((status !== 200 && status !== 206) || forbidsSharing(exchange, policy)) return 'unconfirmed';
+  if ((status !== 200 && status !== 206) || forbidsSharing(exchange, policy)) return refused;
   const part = rangeOfFile(exchange.response, head.sliced.bytes);
   const [theirs, ours] = [entityTagOf(fields), entityTagOf(head.fields)];
   const isSame =
@@ -148,31 +149,17 @@ export function classifyRange(
     range.first <= part.last;
   if (!isSame) {
     // A page that an origin shows in place of the file, such as a challenge for bots, has no ETag of a file.
-    return status === 200 && theirs === null ? 'unconfirmed' : 'changed';
+    return status === 200 && theirs === null ? refused : 'changed';
   }
   const whole = asWhole(exchange, head.sliced.bytes);
   const decision = decideStorable(whole, policy);
   // A personal response may have the same ETag. The head's headers show what was to be expected.
   const expected = { ...whole, response: head, requestedAt: head.requestedAt, receivedAt: head.receivedAt };
-  if (isPersonal(decision) && !isPersonal(decideStorable(expected, policy))) return 'unconfirmed';
+  if (isPersonal(decision) && !isPersonal(decideStorable(expected, policy))) return refused;
   if (decision.type === 'not-stored') return 'own';
   // The coding is the head's, whichever Accept-Encoding that was fetched with.
   const known = [ACCEPT_ENCODING, ...head.vary.map(([name]) => name)];
   return decision.stored.vary.every(([name]) => known.includes(name)) ? 'shared' : 'changed';
-}
-
-/** With these an origin turns a client away, or sends it to a login. */
-const REFUSALS = new Set([302, 303, 307, 401, 403, 407]);
-
-/**
- * A head that was fetched with a cookie or a signature has its slices fetched with those of each viewer, which may be
- * missing or expired. That is no reason to take a fresh file from all others, unless the head's own credentials fail.
- */
-function refusesOnlyClient(head: SlicedResponse, { request, response, receivedAt }: Exchange): boolean {
-  if (!head.mayBePersonal || head.freshUntilAt <= receivedAt || !REFUSALS.has(response.status)) return false;
-  return (
-    head.credentialsHash === undefined || identityOf(request, []).credentialsHash !== head.credentialsHash
-  );
 }
 
 /** The response may not be served to other clients without asking the origin, because of who requested it. */

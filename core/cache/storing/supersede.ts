@@ -1,21 +1,17 @@
 // Decides what the origin's response to one client means for the cached response. A stale response must not outlive
 // its page, or stale-while-revalidate and stale-if-error would keep a deleted or protected page public. But origins
-// also refuse single clients, so one client's response is never taken for a fact about the page.
+// also refuse single clients, so a fresh response stays whatever one client gets.
 import { limitedTo, namesDirective } from '../../http/caching/cache-control.ts';
 import { responseControl } from '../../http/caching/targeted-control.ts';
-import { haveSameNames, isSameSelection, matchesSelecting } from '../../http/caching/vary.ts';
-import type { Fields } from '../../http/fields.ts';
+import { haveSameNames, isSameSelection } from '../../http/caching/vary.ts';
 import { isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import { withFallback } from '../fallback.ts';
 import type { CachePolicy } from '../policy.ts';
-import { credentialsOf } from '../request-credentials.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
-import { hasTtl, staleUseMs } from '../stale-windows.ts';
 import { STATUSES_OF_THE_REQUEST } from '../statuses.ts';
 import type { StoredResponse } from '../stored-response.ts';
 import { ACCEPT_ENCODING } from '../variants.ts';
-import { DESCRIBING } from './fetcher.ts';
 import { decideStorable, type Exchange, type NotStoredReason, type Storable } from './storable.ts';
 import { isUnusual } from './unusual-request.ts';
 
@@ -24,8 +20,8 @@ export type Superseding =
   | 'unaffected'
   /** There is a new version for everyone. The stored one must go, even if the new one cannot be stored after all. */
   | 'replaced'
-  /** The page may be withdrawn, or only this client refused. Another request must decide (`confirmsWithdrawal`). */
-  | 'unconfirmed';
+  /** The page is gone, or may no longer be stored. If only this client was refused, that costs a stale response. */
+  | 'withdrawn';
 
 /** The cached response that a fetch concerns. */
 export interface Cached {
@@ -71,59 +67,28 @@ export function decideSuperseding(
   if (stored.freshUntilAt > exchange.receivedAt || !isAboutResource(stored, exchange)) return 'unaffected';
   const hasSameStatus = fullResponseStatus(exchange.response) === fullResponseStatus(stored);
   if (storable.type === 'storable' && !isSibling) return 'replaced';
-  if (!hasSameStatus || forbidsSharing(exchange, policy)) return 'unconfirmed';
+  if (!hasSameStatus || forbidsSharing(exchange, policy)) return 'withdrawn';
   // Without this variant's full body, only the headers could have shown that the page may no longer be shared.
   if (isSibling || storable.type === 'storable' || LACKS_BODY.has(storable.reason)) return 'unaffected';
-  return stored.mayBePersonal === false && REASONS_OF_THE_CLIENT.has(storable.reason)
+  return stored.mayBePersonal === false && concernsOnlyClient(storable.reason, exchange, policy)
     ? 'unaffected'
-    : 'unconfirmed';
+    : 'withdrawn';
 }
 
-/**
- * False if the response was fetched for one user, and every request revalidates it. It cannot outlive its page, and the
- * confirmation would repeat a GET that may have an effect.
- */
-export function needsConfirmation(stored: StoredResponse, policy: CachePolicy): boolean {
-  if (!stored.mayBePersonal && !isPerUser(stored)) return true;
-  return !stored.alwaysValidate && (hasTtl(stored) || staleUseMs(stored, policy) > 0);
-}
-
-/**
- * False if the confirmation would carry a cookie, a credential, or another client's value of a header in Vary, which may
- * be a credential of an unknown name. The origin might act on that user's session, so the stale response is dropped instead.
- */
-export function isSafeToConfirm(stored: StoredResponse, requestFields: Fields): boolean {
-  const replayed = stored.vary.filter(([name, value]) => value && !DESCRIBING.has(name));
-  return !isPerUser(stored) && matchesSelecting(replayed, requestFields);
-}
-
-/** True if a user's cookie or credential selects the response. */
-function isPerUser({ vary, keyParts, credentialsHash }: StoredResponse): boolean {
-  const sent = [...vary, ...keyParts].flatMap(([name, value]) => (value ? [[name, value] as const] : []));
-  if (sent.some(([name]) => /^cookie(:|$)/.test(name))) return true;
-  // Without the hash, the credential is the route's own.
-  return credentialsHash !== undefined && credentialsOf(sent).headers.length > 0;
-}
-
-/**
- * `exchange` is a request like the one that stored the page (fetcher.ts). True if the origin no longer lets that client
- * have a response that could be stored in its place; null if the response says nothing about the page. O(fields).
- */
-export function confirmsWithdrawal(
-  stored: StoredResponse,
+/** True if the response, which is not stored for this `reason`, would be stored for an anonymous client. O(fields). */
+export function concernsOnlyClient(
+  reason: NotStoredReason,
   exchange: Exchange,
   policy: CachePolicy,
-): boolean | null {
-  if (exchange.response.status === 304 && haveSameSource(stored, exchange))
-    return forbidsSharing(exchange, policy);
-  if (!isAboutResource(stored, exchange)) return null;
-  const hasSameStatus = fullResponseStatus(exchange.response) === fullResponseStatus(stored);
-  return !hasSameStatus || decideStorable(exchange, policy).type !== 'storable';
+): boolean {
+  if (!REASONS_OF_THE_CLIENT.has(reason)) return false;
+  const request = { method: 'GET', fields: [], hasAssetPath: exchange.request.hasAssetPath };
+  return decideStorable({ ...exchange, request }, policy).type === 'storable';
 }
 
 /**
  * For a request that no stored variant or part can serve: the stored page that the origin's response may concern. A
- * stale one comes first, since only that can be withdrawn, and of those one that can be confirmed anonymously.
+ * stale one comes first, since only that can be withdrawn.
  */
 export function siblingOf(
   request: KeyedRequest,
@@ -132,8 +97,7 @@ export function siblingOf(
 ): StoredResponse | undefined {
   const keyParts = withFallback(request.keyParts, request.fallback ?? null);
   const pages = stored.filter((other) => other.status < 300 && isSameSelection(other.keyParts, keyParts));
-  const stale = pages.filter((page) => page.freshUntilAt <= nowMs);
-  return stale.find((page) => isSafeToConfirm(page, request.fields)) ?? stale[0] ?? pages[0];
+  return pages.find((page) => page.freshUntilAt <= nowMs) ?? pages[0];
 }
 
 /** False if the response is a failure, or is about the request or another pool. */

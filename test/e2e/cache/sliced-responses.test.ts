@@ -277,12 +277,23 @@ describe('a file that changes at the origin', () => {
     for (const edge of [0, 1]) expect(await read(file, [0, 9], { edge })).toContain('; hit');
   });
 
-  it.each([404, 403])('is gone for everybody once a slice gets %i', async (status) => {
+  it.each([404, 403])('stays while it is fresh, although a slice gets %i', async (status) => {
     const file = origin.add(LARGE);
     await fill(file, [0, 9]);
     file.deviate = () => ({ status, headers: { 'cache-control': 'no-store' } });
     expect((await get(file, { range: `bytes=${SLICE}-` })).status).toBe(status);
-    expect((await get(file, { range: 'bytes=0-9' }, { edge: 1 })).status).toBe(status);
+    expect(await read(file, [0, 9], { edge: 1 })).toContain('; hit');
+  });
+
+  it.each([404, 403])('is gone for everybody once it is stale and a slice gets %i', async (status) => {
+    const file = origin.add(LARGE);
+    await fill(file, [0, 9]);
+    await purge({ urls: [`http://${HOST}${file.path}`], soft: true });
+    // Revalidations fail, so only the request for a slice can show that the file is gone.
+    file.deviate = (headers) => ({ status: 'if-range' in headers ? status : 503 });
+    expect(await read(file, [0, 9])).toContain('stale-if-error');
+    await get(file, { range: `bytes=${SLICE}-` });
+    expect((await get(file, { range: 'bytes=0-9' })).status).toBe(503);
   });
 
   it('passes through if its slices keep coming with another ETag', async () => {

@@ -1,16 +1,15 @@
-// What a revalidation does to the stored response: a stale one is removed if the page is withdrawn for everybody, and
+// What a revalidation does to the stored response: a stale one is removed if the page is withdrawn, and
 // one failure serves all waiting requests.
 import { describe, expect, it } from 'vitest';
-import { RETRY_DELAY_MS } from '../../../core/cache/coalescing/url-state.ts';
 import { BOUND_MS, FRESH, response, STALE, staleSite } from '../../support/cache/stale-site.ts';
 import { defaultWorld, fromClient } from '../../support/product/product.ts';
 import { onlyIf } from '../../support/runner/only-if.ts';
 import { outlast, waitUntil } from '../../support/wait-until.ts';
 
 const site = staleSite([
-  { id: 'plain' },
+  { id: 'plain', cache: { requestDirectives: true } },
   { id: 'green', pool: 'green' },
-  { id: 'ttl', cache: { defaultTtlSeconds: 600 } },
+  { id: 'ttl', cache: { defaultTtlSeconds: 600, requestDirectives: true } },
   { id: 'background', cache: { staleWhileRevalidateSeconds: 600 } },
 ]);
 
@@ -26,6 +25,10 @@ const WITHDRAWALS: readonly [name: string, script: string, status: number][] = [
   ['a redirect to the login', response(302, '', 'Location: /login'), 302],
   ['a private page', response(200, 'members only', 'Cache-Control: private'), 200],
   ['a private 304', response(304, '', TAG, 'Cache-Control: private'), 200],
+  ['a version with no-cache', response(200, 'new', 'ETag: "2"', 'Cache-Control: no-cache'), 200],
+  ['a version with max-age=0', response(200, 'new', 'ETag: "2"', 'Cache-Control: max-age=0'), 200],
+  ['a version without a TTL', response(200, 'new', 'ETag: "2"'), 200],
+  ['a 304 with no-cache', response(304, '', TAG, 'Cache-Control: no-cache'), 200],
   ['a body above the limit', response(200, LARGE, FRESH), 200],
   ['a chunked body above the limit', response(200, LARGE, FRESH, 'Transfer-Encoding: chunked'), 200],
 ];
@@ -83,6 +86,16 @@ describe.concurrent('a revalidation', () => {
     expect((await page.get()).body).toBe('down');
   });
 
+  it.each([
+    ['a version', response(200, 'new', 'ETag: "2"', 'Cache-Control: no-cache')],
+    ['a 304', response(304, '', TAG, 'Cache-Control: no-cache')],
+  ])('with cookies removes it after %s that nobody could store', async (_, script) => {
+    const page = await storedPage('plain');
+    page.serve(script);
+    expect((await page.get({ headers: { Cookie: 'id=1' } })).status).toBe(200);
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
+  });
+
   it('removes the other variants too, and stores a cacheable 404', async () => {
     const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
     const dark = { 'X-Theme': 'dark' };
@@ -134,6 +147,22 @@ describe.concurrent('a revalidation', () => {
     await waitUntil(async () => (await page.get()) && (await page.decision()) === 'vary-miss');
     expect(await duringOutage(page)).toEqual(['down', 'down']);
     expect(await duringOutage(page, dark)).toEqual(['dark post', 'dark post']);
+  });
+
+  it('keeps a variant that was stored while the origin took its time to refuse', async () => {
+    const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
+    const dark = { 'X-Theme': 'dark' };
+    const darkPost = response(200, 'dark post', FRESH, 'Vary: X-Theme');
+    page.serve({ when: ['X-Theme: dark'], answer: darkPost }, 'blue', response(403, 'no'));
+    const release = site.origin().hold({ on: page.path, times: 1 });
+    const before = page.fetches().length;
+    const refused = page.get();
+    await waitUntil(() => page.fetches().length > before);
+    await waitUntil(async () => (await page.get({ headers: dark })) && (await page.decision(dark)) === 'hit');
+    release();
+    expect((await refused).status).toBe(403);
+    expect(await duringOutage(page, dark)).toEqual(['dark post', 'dark post']);
+    expect(await duringOutage(page)).toEqual(['down', 'down']);
   });
 
   it('keeps the other variants if the page has only changed', async () => {
@@ -218,8 +247,6 @@ describe.concurrent("one client's refusal", ownHeaders, () => {
     ],
   ];
 
-  const ofBrowsers = (page: Page) => page.fetches(['User-Agent: Browser', 'X-Forwarded-For: 203.0.113.0']);
-
   it.each(REFUSALS)('of %s leaves a fresh page', async (_, headers, by, script) => {
     const page = await browsedPage(FRESH);
     page.serve({ when: [by], answer: script });
@@ -227,60 +254,17 @@ describe.concurrent("one client's refusal", ownHeaders, () => {
     expect(page.fetches([by])).toHaveLength(2);
     expect(await duringOutage(page, BROWSER)).toEqual(['the post', 'the post']);
     expect(await page.decision(BROWSER)).toBe('hit');
-    expect(ofBrowsers(page)).toEqual([]);
   });
 
-  it.each(REFUSALS)('of %s during an outage leaves a stale page', async (_, headers, by, script) => {
+  it.each(REFUSALS)('of %s costs a stale page, and no other request', async (_, headers, by, script) => {
     const page = await browsedPage(STALE);
-    page.serve({ when: [by], answer: script }, 'blue', DOWN);
-    const startedAt = Date.now();
-    for (let i = 0; i < 8; i++) await page.get({ headers });
-    await waitUntil(() => ofBrowsers(page).length > 0);
-    expect(ofBrowsers(page).length).toBeLessThanOrEqual(2 + (2 * (Date.now() - startedAt)) / RETRY_DELAY_MS);
     expect(await duringOutage(page, BROWSER)).toEqual(['the post', 'the post']);
-  });
-
-  it.each([
-    ['a bot', BOT, 'User-Agent: Bot', response(404, 'gone')],
-    ['a user', { ...BROWSER, Cookie: 'id=1' }, 'Cookie: id=1', response(403, 'members only')],
-  ])('of %s does not hide that the page is withdrawn', async (_, headers, by, withdrawal) => {
-    const page = await browsedPage(STALE);
-    const odd = { when: [by], answer: response(403, 'no') };
-    page.serve(odd, 'blue', response(304, '', TAG));
+    page.serve({ when: [by], answer: script }, 'blue', DOWN);
+    const before = page.fetches().length;
     await page.get({ headers });
     await page.settled();
-    expect(ofBrowsers(page).length).toBeGreaterThan(0);
-    page.serve(odd, 'blue', withdrawal);
-    await page.get({ headers: BROWSER });
-    await waitUntil(async () => (await page.decision(BROWSER)) === 'uri-miss');
-  });
-});
-
-// Not concurrent, because replacing the origin's scripts resets their counts.
-describe('a confirmation', ownHeaders, () => {
-  it.each([
-    ['is rate limited', { when: ['X-Forwarded-For: 203.0.113.0'], times: 1, answer: response(429, '') }, 403],
-    ['comes from a blocked client', { when: ['X-Forwarded-For: 203.0.113.0'], answer: DOWN }, 404],
-  ])('is repeated if it %s', async (_, refusal, status) => {
-    const page = await browsedPage(STALE);
-    page.serve(refusal, 'blue', response(status, 'gone'));
-    await page.get({ headers: BROWSER });
-    await waitUntil(async () => (await page.decision(BROWSER)) === 'uri-miss');
-  });
-
-  it.each([
-    [403, 'Browser'],
-    [410, 'Mozilla/5.0 (compatible; Roundel)'],
-  ])('of a %i is repeated as the client "%s"', async (status, agent) => {
-    const page = await browsedPage(STALE);
-    const before = page.fetches().length;
-    page.serve({ when: ['User-Agent: Browser'], answer: DOWN }, 'blue', response(status, 'gone'));
-    await page.get({ headers: { ...BROWSER, 'User-Agent': 'Other' } });
-    await waitUntil(() => page.fetches().length >= before + 3);
-    const agents = page
-      .fetches()
-      .map(({ fields }) => fields.find(([name]) => /^user-agent$/i.test(name))?.[1]);
-    expect(agents.slice(before)).toEqual(['Other', 'Browser', agent]);
+    expect(page.fetches()).toHaveLength(before + 1);
+    expect(await duringOutage(page, BROWSER)).toEqual(['down', 'down']);
   });
 });
 

@@ -5,7 +5,7 @@ import type { History, Reply, Run, Violation } from './types.ts';
 
 /** One for each file of a site. An odd client that purged a fresh response would do so three times. */
 const FURTHER_FETCHES_MAX = 2;
-/** Its own, and one with which the edge fills the cache or confirms a withdrawal. */
+/** Its own, and one with which the edge fills the cache. */
 const FETCHES_PER_ODD_REQUEST = 2;
 
 export function* isolationViolations({ alone, mixed }: History): Iterable<Violation> {
@@ -13,6 +13,7 @@ export function* isolationViolations({ alone, mixed }: History): Iterable<Violat
     const other = mixed.exchanges.find((one) => one.request === request);
     // In an outage, a visitor may profit from what an odd client has had cached.
     if (!isSuccess(received) || (other?.isComplete && isSame(received, other.received))) continue;
+    if (phase === 'outage' && wasRefusedWhileStale(mixed, request.path)) continue;
     const kind =
       phase === 'outage'
         ? 'a visitor loses a stale response in an outage'
@@ -35,6 +36,18 @@ export function* isolationViolations({ alone, mixed }: History): Iterable<Violat
     const kind = `a healthy backend is blamed${cause ? ` at a site with the ${cause}` : ''}`;
     yield { kind, detail: ['', ...blame.slice(0, 12)].join('\n  ') };
   }
+}
+
+/** The edge cannot tell one client's refusal or private page from a withdrawal, so that costs a stale response. */
+function wasRefusedWhileStale({ exchanges }: Run, path: string): boolean {
+  return exchanges.some(
+    ({ request, phase, direct }) =>
+      request.kind !== 'ordinary' &&
+      request.path === path &&
+      (phase === 'stale' || phase === 'outage') &&
+      ((direct.status >= 300 && direct.status < 500 && ![304, 429].includes(direct.status)) ||
+        direct.headers['cache-control'] === 'private'),
+  );
 }
 
 function isSame(a: Reply, b: Reply): boolean {

@@ -183,8 +183,7 @@ const SCENARIOS: Scenario[] = [
     origin: (request) =>
       isMember(request) || request.atMs < 0 ? fast('page', BRIEF) : { ...fast('no'), status: 403 },
     visits: [one(anonymous, -60_000), one(member, 0), one(anonymous, 2_000)],
-    // One more fetch confirms that the page is withdrawn.
-    limits: { fetches: 3, waitMs: RENDER_MS },
+    limits: { fetches: 2, waitMs: RENDER_MS },
   },
 ];
 

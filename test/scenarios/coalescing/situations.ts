@@ -184,10 +184,8 @@ const UNSHARED: Scenario[] = [
     name: 'a page that turns into a login redirect',
     origin: (request) => (request.atMs < 0 ? page(RENDER_MS, BRIEF) : redirect(request)),
     visits: [aMinuteAgo(anonymous), ...crowd(6, anonymous)],
-    // One more fetch confirms that the page is withdrawn.
-    limits: { fetches: 7, waitMs: 3 * RENDER_MS },
-    // The next two holders of the lease may confirm it too.
-    acrossIsolates: { fetches: 9, waitMs: 4 * RENDER_MS },
+    // The removal of the stale page takes two calls to the shard's primary.
+    limits: { fetches: 6, waitMs: 3 * RENDER_MS + 200 },
   },
   {
     name: 'ten users on an unknown private 1 s page',

@@ -84,7 +84,7 @@ export function staleSite(routes: Routes) {
               fields.some(([name, value]) => `${name}: ${value}`.toLowerCase() === line.toLowerCase()),
             ),
           ),
-      /** Waits for the work that has followed the page's responses, such as storing or confirming. */
+      /** Waits for the work that has followed the page's responses, such as storing or removing. */
       settled: () => product.settled(path),
       /** Requests the page until the shard has it. */
       store: (headers: Record<string, string> = {}) =>

@@ -13,7 +13,7 @@ import { fetchOrigin } from '../attempts/fetch-origin.ts';
 import type { OriginResult } from '../attempts/make-attempt.ts';
 import { selectPool } from '../attempts/select-pool.ts';
 import { exchangeOf } from '../cache/exchange.ts';
-import { removeIfWithdrawn } from '../cache/fill/superseded.ts';
+import { removeStale } from '../cache/fill/superseded.ts';
 import { purgeKeys } from '../cache/shard/purge-keys.ts';
 import { readStored } from '../cache/shard/read-stored.ts';
 import { lookUp } from '../cache/shard/send-lookup.ts';
@@ -58,12 +58,10 @@ export async function fetchRange(
   if (run !== null) return run;
   cancelBody(response, first);
   origin.done();
-  // A head is of no use without its slices, so a confirmed withdrawal ends even a fresh one.
-  const remove = () => invalidateHead(ctx, head);
-  if (rangeClass === 'changed') await remove();
-  const isChanged =
-    rangeClass === 'changed' ||
-    (rangeClass === 'unconfirmed' && (await removeIfWithdrawn(ctx, head, response.status, remove)));
+  if (rangeClass === 'changed') await invalidateHead(ctx, head);
+  if (rangeClass === 'withdrawn')
+    await removeStale(ctx, { key: ctx.keyedUrl.key, lease: null, hasFreshVariant: false }, head);
+  const isChanged = rangeClass === 'changed' || rangeClass === 'withdrawn';
   return { type: 'failed', cause: isChanged ? 'origin-changed' : 'origin-aborted' };
 }
 

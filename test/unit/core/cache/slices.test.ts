@@ -120,7 +120,7 @@ describe('the response to a request for a slice', () => {
     ['with fewer bytes', exchange(206, { 'content-range': 'bytes 0-8/100' }), 'shared'],
     ['of a longer file', exchange(206, { 'content-range': 'bytes 0-9/101' }), 'changed'],
     ['with a contradictory length', exchange(206, { 'content-length': '11' }), 'changed'],
-    ['marked private', exchange(206, { 'cache-control': 'private' }), 'unconfirmed'],
+    ['marked private', exchange(206, { 'cache-control': 'private' }), 'withdrawn'],
     ['with a new Vary', exchange(206, { vary: 'cookie' }), 'changed'],
     ['that varies by its coding', exchange(206, { vary: 'accept-encoding' }), 'shared'],
     ['for Authorization', exchange(206, {}, { authorization: 'Bearer a' }), 'own'],
@@ -138,16 +138,18 @@ describe('the response to a request for a slice', () => {
     ],
     ['with a 200 of unknown length', exchange(200, { 'content-range': undefined }), 'changed'],
     ['416', exchange(416), 'changed'],
-    ['404', exchange(404), 'unconfirmed'],
-    ['403', exchange(403), 'unconfirmed'],
-    ['with a page for bots', exchange(200, { etag: undefined }), 'unconfirmed'],
+    ['404', exchange(404), 'withdrawn'],
+    ['403', exchange(403), 'withdrawn'],
+    ['with a page for bots', exchange(200, { etag: undefined }), 'withdrawn'],
     ["401 for one client's credentials", exchange(401, {}, { authorization: 'Bearer a' }), 'failed'],
     ['429', exchange(429), 'failed'],
     ['503', exchange(503), 'failed'],
     ['from a fallback pool', ofFallback(exchange(206)), 'failed'],
-  ])('%s', (_, one, verdict) =>
-    expect(classifyRange(head, { first: 0, last: 9 }, one, POLICY)).toBe(verdict),
-  );
+  ])('%s', (_, one, verdict) => {
+    const classify = (of: SlicedResponse) => classifyRange(of, { first: 0, last: 9 }, one, POLICY);
+    expect(classify({ ...head, freshUntilAt: 0 })).toBe(verdict);
+    expect(classify(head)).toBe(verdict === 'withdrawn' ? 'failed' : verdict);
+  });
 });
 
 describe('a slice of a head that was fetched for a known client', () => {
@@ -168,18 +170,13 @@ describe('a slice of a head that was fetched for a known client', () => {
     expect(judge(KEY, exchange(status, {}, { 'x-api-key': 'b' }))).toBe('failed');
   });
 
-  it.each([
-    ['it is refused for the same credentials', KEY, exchange(403, {}, KEY)],
-    ['it is refused once the head is stale', COOKIE, { ...exchange(403), receivedAt: 60_000 }],
-    ['the file is gone', COOKIE, exchange(404)],
-  ])('puts the head in doubt if %s', (_, first, next) => expect(judge(first, next)).toBe('unconfirmed'));
+  it('withdraws the head if it is refused once that is stale', () =>
+    expect(judge(COOKIE, { ...exchange(403), receivedAt: 60_000 })).toBe('withdrawn'));
 
   it.each([undefined, 'max-age=60', 'max-age=0', 'no-cache', 'public, max-age=0'])(
     'is personal, and no part of a shared file, with the Cache-Control %s',
     (value) =>
-      expect(judge(COOKIE, exchange(206, { 'cache-control': value }, { cookie: 'who=b' }))).toBe(
-        'unconfirmed',
-      ),
+      expect(judge(COOKIE, exchange(206, { 'cache-control': value }, { cookie: 'who=b' }))).toBe('failed'),
   );
 
   it('is shared if both are public', () => {

@@ -237,6 +237,13 @@ describe('encodeStored', () => {
     );
   });
 
+  it('reads a response of 0.9.0 without its description of a visitor', () => {
+    const decision = decide({ response: [HOUR] });
+    if (decision.type !== 'storable') throw new Error(decision.reason);
+    const fetcher = { fields: [['user-agent', 'Browser']], network: '203.0.113.0' };
+    expect(decodeStored(JSON.stringify({ format: 2, ...decision.stored, fetcher }))).toEqual(decision.stored);
+  });
+
   it('refuses what is of another format', () => {
     for (const text of ['{}', '{"format":1,"fields":[]}', '{"format":2}', 'null', 'x']) {
       expect(() => decodeStored(text)).toThrow();

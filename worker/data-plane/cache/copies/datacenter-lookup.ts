@@ -115,9 +115,7 @@ export function storeInDatacenter(
 ): void {
   const { edge, snapshot, executionCtx, state, fields } = ctx;
   if (!edge.platformCache.isAvailable || expiresAt <= edge.now()) return;
-  // What describes the visitor who fetched the response stays in the shard, where a purge erases it.
-  const { fetcher: _, ...anonymous } = stored;
-  const entry = { stored: anonymous, body, ...source, deployment: snapshot.deployment };
+  const entry = { stored, body, ...source, deployment: snapshot.deployment };
   const seconds = keepSecondsOf(ctx, stored, expiresAt);
   executionCtx.waitUntil(edge.platformCache.keep(key, entry, seconds, ownEntries.get(state)));
   // Another variant may be taking the key's entry at the same moment, while neighbors wait for this one.

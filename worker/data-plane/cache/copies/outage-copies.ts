@@ -97,7 +97,7 @@ export function copyOnOriginFailure(
 
 /**
  * Decides whether the origin's response may be kept, and drops the expired copies that it supersedes: a later failure of
- * the origin must not bring back a page that was withdrawn. Unlike a shard's response, a copy is dropped on a mere doubt.
+ * the origin must not bring back a page that was withdrawn.
  */
 export function supersedeCopies(ctx: RequestContext, { keyed }: Outage, exchange: Exchange): Storable {
   const { edge, snapshot, route } = ctx;

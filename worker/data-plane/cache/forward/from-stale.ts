@@ -23,7 +23,7 @@ export interface FromStale {
   readonly origin: OriginResult | null;
   /** How long the revalidated response is kept; 0 means that it is not stored again. */
   readonly keepMs: number;
-  /** The 304 forbids storing the response, so the page may be withdrawn. Default false. */
+  /** The 304 forbids storing the response, so a stale one is removed. Default false. */
   readonly isWithdrawn?: boolean;
   /** For Cache-Status. */
   readonly reason: string;

@@ -9,6 +9,7 @@ import {
   freshen,
   isIdentityRefusal,
 } from '../../../../core/cache/storing/revalidation.ts';
+import { concernsOnlyClient } from '../../../../core/cache/storing/supersede.ts';
 import { discard } from '../../../../runtime/discard.ts';
 import type { RuntimePool } from '../../../isolate/runtime-pool.ts';
 import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts';
@@ -69,7 +70,10 @@ async function applyNotModified(
   if (freshened.type !== 'freshened' || !canServe(freshened.stored, request, ctx.edge.now())) return null;
   const { stored, keepMs, notStoredReason } = freshened;
   const body = await openStale(ctx, stale, { keepMs, reason: notStoredReason ?? cached.reason });
-  const isWithdrawn = notStoredReason !== null && !isIdentityRefusal(notStoredReason);
+  const exchange = { ...update, keyParts: stored.keyParts, response: stored };
+  const isWithdrawn =
+    notStoredReason !== null &&
+    !(isIdentityRefusal(notStoredReason) && concernsOnlyClient(notStoredReason, exchange, ctx.route.cache));
   return body && { type: 'from-stale', cached, stored, ...body, origin, isWithdrawn };
 }
 
