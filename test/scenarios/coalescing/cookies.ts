@@ -8,6 +8,7 @@ import {
   crowd,
   isSignedIn,
   one,
+  PATIENCE_MS,
   PUBLIC,
   page,
   personal,
@@ -123,6 +124,18 @@ const SCENARIOS: Scenario[] = [
     origin: () => ({ ...page(), headers: { 'last-modified': new Date(0).toUTCString() } }),
     visits: crowd(12, (id) => ({ headers: { cookie: `${SCRIPT}${id}=1` } })),
     limits: { fetches: 12, waitMs: 2 * RENDER_MS },
+  },
+  ...Object.entries({ members: member, 'visitors with CSRF cookies': withForm }).map(([who, client]) => ({
+    name: `${who} do not wait for a stranger's long poll`,
+    origin: (request: OriginRequest) => personal(request, request.isFirst ? 20_000 : FAST_MS),
+    visits: [one(client, 0, { isIgnored: true }), ...crowd(5, client, 400)],
+    limits: { fetches: 6, waitMs: PATIENCE_MS + FAST_MS },
+  })),
+  {
+    name: 'a cold crowd with ignored ones shares one fetch of a slow page',
+    origin: () => page(SLOW_MS),
+    visits: crowd(20, tracked),
+    limits: { fetches: 1, waitMs: SLOW_MS + HANDOVER_MS },
   },
   {
     name: 'private pages do not queue',
