@@ -10,6 +10,7 @@ import {
   type ShardPurge,
 } from '../../core/control-plane/purging/plan-purge.ts';
 import {
+  countPages,
   normalizeSelection,
   type PurgeSelection,
   selectionText,
@@ -266,9 +267,9 @@ export class Purges {
       detail: {
         by,
         all,
-        urls: keys.length,
+        urls: countPages(keys),
         tags: tags.length + responseTags.length,
-        prefixes: prefixes.length,
+        prefixes: countPages(prefixes),
         namespaces: namespaces.length,
         ...(namespaces.length > 0 && { namespaceNames: namespaces.join(', ') }),
         soft,

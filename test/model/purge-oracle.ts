@@ -3,11 +3,11 @@ import type { Case, Faults } from './cases.ts';
 import { forwardedQuery, isListed, normalHost, normalPath, routeOf } from './route-meaning.ts';
 import type { Purge, Route } from './types.ts';
 
-/** Whether the purge selects the response, be it done or refused. The method `PURGE` means both schemes. */
-export function isCovered({ request, route, source }: Case, { by, value, sender }: Purge): boolean {
+/** Whether the purge selects the response, be it done or refused. Its `value` has http, and means both schemes. */
+export function isCovered({ request, route, source }: Case, { by, value }: Purge): boolean {
   if (by === 'tags') return value === source?.reply.headers['roundel-cache-tag'];
   const query = forwardedQuery(route, request);
-  const url = `${sender ? 'http' : request.scheme}://${normalHost(request)}${normalPath(request.path)}${query}`;
+  const url = `http://${normalHost(request)}${normalPath(request.path)}${query}`;
   return by === 'urls' ? url === value : url.startsWith(value);
 }
 

@@ -9,15 +9,7 @@ import { snapshotOf } from '../api/call-object.ts';
 import { type Call, json, type Operation, operation } from '../api/operation.ts';
 import { invalid, type Problem, statusOf } from '../api/problem.ts';
 import { validated } from '../api/validate.ts';
-import {
-  asSent,
-  type PurgeOptions,
-  purgeSchema,
-  type Selection,
-  selectionOf,
-  servedAt,
-  withAnyQuery,
-} from './purge-options.ts';
+import { asSent, purgeSchema, type Selection, selectionOf, servedAt, withAnyQuery } from './purge-options.ts';
 import { purgeSelection } from './run-purge.ts';
 
 const texts = z.array(z.string()).optional();
@@ -115,22 +107,16 @@ function refuseWildcards(lists: Record<string, readonly string[]>): void {
   if (errors.length > 0) throw invalid(errors);
 }
 
-/** Errors refer to indexes in the client's own lists, so each URL is checked before its other scheme is added. */
 function selectionFor(body: CloudflarePurge, soft: boolean, config: Config, role: Role): Selection {
   const { files = [], tags = [], hosts = [], prefixes = [], purge_everything: all = false } = body;
   const urls = files.map((file) => (typeof file === 'string' ? file : file.url));
   const names = [...prefixes, ...hosts].map((name) => name.replace(/^https?:\/\//i, '').replace(/\/$/, ''));
   refuseWildcards({ files: urls, prefixes, hosts });
-  const select = (fields: Partial<PurgeOptions>) =>
-    selectionOf(validated(purgeSchema, { ...fields, all, soft }), config, role);
-  const directories = (scheme: string) => names.map((name) => `${scheme}://${name}/`);
-  const given = select({ urls, tags, prefixes: directories('https') });
-  const otherScheme = urls.map((url) =>
-    url.replace(/^https?/i, (scheme) => (scheme.length === 4 ? 'https' : 'http')),
-  );
-  const other = select({ urls: otherScheme, tags, prefixes: directories('http') });
+  const directories = names.map((name) => `https://${name}/`);
+  const options = validated(purgeSchema, { urls, tags, prefixes: directories, all, soft });
+  const given = selectionOf(options, config, role);
   // "www.example.com/foo" is all below it, and the page of that name with any query.
-  const named = [...directories('https'), ...directories('http')].flatMap((directory) => {
+  const named = directories.flatMap((directory) => {
     const page = parseTarget(asSent(directory.slice(0, -1)));
     return page.type === 'target' && page.path !== '/' ? servedAt(config, page) : [];
   });
@@ -139,15 +125,7 @@ function selectionFor(body: CloudflarePurge, soft: boolean, config: Config, role
   const lowerCase = tags.map((tag) => tag.toLowerCase()).filter((tag) => !tags.includes(tag));
   return {
     ...given,
-    keys: [...given.keys, ...other.keys, ...pages.keys],
-    prefixes: [...given.prefixes, ...other.prefixes],
-    warnings: [...given.warnings, ...other.warnings],
-    responseTags: [
-      ...(given.responseTags ?? []),
-      ...(other.responseTags ?? []),
-      ...lowerCase,
-      ...tags.map(anyCaseMark),
-      ...pages.marks,
-    ],
+    keys: [...given.keys, ...pages.keys],
+    responseTags: [...(given.responseTags ?? []), ...lowerCase, ...tags.map(anyCaseMark), ...pages.marks],
   };
 }

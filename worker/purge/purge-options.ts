@@ -1,5 +1,8 @@
 // The schema of a purge request, and its conversion into a selection: the cache keys, tags and prefixes that shards
 // delete by. It also checks that the caller's role may purge them.
+//
+// URLs and prefixes select both schemes. Whoever purges cannot know which one a page is stored under: behind a TLS proxy
+// that is not listed, that is http although visitors see https.
 import * as z from 'zod';
 import { anyQueryMark } from '../../core/cache/purging/purge-marks.ts';
 import { rewrittenUnder, rewrittenUrls } from '../../core/config/routing/rewritten-urls.ts';
@@ -7,7 +10,7 @@ import type { Config } from '../../core/config/schema/schema.ts';
 import type { FieldError } from '../../core/config/values/field-error.ts';
 import { routesUnder } from '../../core/control-plane/purge-method/concerned-routes.ts';
 import type { PurgeSelection } from '../../core/control-plane/purging/purge-selection.ts';
-import { parseTarget, type Target } from '../../core/http/url/target.ts';
+import { inBothSchemes, parseTarget, type Target } from '../../core/http/url/target.ts';
 import { targetProblem } from '../../core/http/url/target-messages.ts';
 import { PREFIX_SEGMENTS_MAX, parseUrlPrefix, type UrlPrefix } from '../../core/http/url/url-prefix.ts';
 import { escapedBeyondAscii, usualSpelling } from '../../core/http/url/url-spelling.ts';
@@ -43,10 +46,12 @@ const namespace = z.string().regex(NAMESPACE, NAMESPACE_MESSAGE);
 
 export const purgeSchema = z
   .strictObject({
-    urls: listOf(z.string()).describe('Absolute URLs. All their variants are purged.'),
+    urls: listOf(z.string()).describe(
+      'Absolute URLs. All their variants are purged, for both http and https.',
+    ),
     tags: listOf(tag).describe('Purges every response that has one of these tags. Never deletes keys.'),
     prefixes: listOf(z.string()).describe(
-      'Absolute URL prefixes, up to the "/" after a path segment. Only for responses.',
+      'Absolute URL prefixes, up to the "/" after a path segment, for both http and https. Only for responses.',
     ),
     all: z.boolean().default(false).describe('All cached responses.'),
     namespaces: listOf(namespace).describe(
@@ -102,17 +107,17 @@ export function selectionOf(body: PurgeOptions, config: Config, role: Role): Sel
   const keys = urls.flatMap((url, i) => keysOf(config, url, `urls[${i}]`, errors));
   const canonical = prefixes.flatMap((prefix, i) => prefixesOf(prefix, `prefixes[${i}]`, errors));
   if (errors.length > 0) throw invalid(errors);
-  const rewritten = canonical.map((prefix) => servedUnder(config, prefix));
-  const responseTags = [...tags, ...rewritten.flatMap(({ marks }) => marks)];
+  const served = canonical.map((prefix) => servedUnder(config, prefix));
+  const responseTags = [...tags, ...served.flatMap(({ marks }) => marks)];
   return {
-    keys: [...keys, ...rewritten.flatMap(({ keys }) => keys)],
+    keys: [...keys, ...served.flatMap(({ keys }) => keys)],
     tags: [],
     ...(responseTags.length > 0 && { responseTags }),
-    prefixes: [...canonical, ...rewritten.flatMap(({ prefixes }) => prefixes)],
+    prefixes: served.flatMap(({ prefixes }) => prefixes),
     all,
     namespaces,
     soft,
-    warnings: all ? [] : [...new Set(rewritten.flatMap(({ warnings }) => warnings))],
+    warnings: all ? [] : [...new Set(served.flatMap(({ warnings }) => warnings))],
   };
 }
 
@@ -149,17 +154,22 @@ function selectionOfKeys(body: PurgeOptions, role: Role): Selection {
   };
 }
 
-/** What rewrites serve under a canonical prefix. */
+/** What is under a canonical prefix, and what rewrites serve there. */
 function servedUnder(config: Config, prefix: string) {
   const target = parseTarget(prefix) as Target;
   const routes = routesUnder(config, { target, requested: target }, target.path);
-  const { pages, directories, unmapped } = rewrittenUnder(config, target, routes, 'with-fallbacks');
-  const warnings = unmapped.map(
+  const under = (one: Target) => rewrittenUnder(config, one, routes, 'with-fallbacks');
+  const warnings = under(target).unmapped.map(
     ({ route, directory }) =>
       `Not purged: route "${route.id}" rewrites URLs under ${prefix} to paths that no prefix selects. ` +
       `Purge them by URL or by tag, or purge all of ${directory.canonicalUrl}`,
   );
-  const prefixes = directories.map(({ canonicalUrl }) => usualSpelling(canonicalUrl));
+  const [pages, prefixes]: [Target[], string[]] = [[], []];
+  for (const one of inBothSchemes(target)) {
+    const found = under(one);
+    pages.push(...found.pages);
+    prefixes.push(...[one, ...found.directories].map(({ canonicalUrl }) => usualSpelling(canonicalUrl)));
+  }
   return { ...withAnyQuery(config, pages), prefixes, warnings };
 }
 
@@ -171,11 +181,9 @@ export function withAnyQuery(config: Config, pages: readonly Target[]): { keys: 
   };
 }
 
-/** The URL, and those from which rewrites serve it. */
-export const servedAt = (config: Config, target: Target): Target[] => [
-  target,
-  ...rewrittenUrls(config, target, 'with-fallbacks'),
-];
+/** The URL in both schemes, and those from which rewrites serve it. */
+export const servedAt = (config: Config, target: Target): Target[] =>
+  inBothSchemes(target).flatMap((one) => [one, ...rewrittenUrls(config, one, 'with-fallbacks')]);
 
 function keysOf(config: Config, url: string, path: string, errors: FieldError[]): readonly string[] {
   const target = parseTarget(asSent(url));

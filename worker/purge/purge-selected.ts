@@ -1,8 +1,7 @@
 // Executes an authorized PURGE or BAN request (purge-method.ts): translates what it selects into a purge of the admin
-// API, for both http and https. A sender that is authorized only by its IP address may be limited to certain routes.
+// API. A sender that is authorized only by its IP address may be limited to certain routes.
 
 import { routeMark } from '../../core/cache/purging/purge-marks.ts';
-import { inBothSchemes } from '../../core/control-plane/purge-method/concerned-routes.ts';
 import type { EvaluatedPurge } from '../../core/control-plane/purge-method/evaluate-purge.ts';
 import type { Selected } from '../../core/control-plane/purge-method/read-purge.ts';
 import type { Role } from '../api/auth.ts';
@@ -56,12 +55,11 @@ export async function purgeSelected(
 }
 
 function purgeOptionsOf(selected: Selected, { target }: EvaluatedPurge): Partial<PurgeOptions> {
-  const targets = inBothSchemes(target);
   switch (selected.type) {
     case 'url':
-      return { urls: targets.map(({ canonicalUrl }) => canonicalUrl) };
+      return { urls: [target.canonicalUrl] };
     case 'prefix':
-      return { prefixes: targets.map(({ scheme, host }) => `${scheme}://${host}${selected.path}`) };
+      return { prefixes: [`${target.scheme}://${target.host}${selected.path}`] };
     case 'tags':
       return { tags: [...selected.tags] };
     case 'everything':

@@ -6,15 +6,8 @@ import { routeTableOf } from '../../config/routing/route-table.ts';
 import { plainRedirectOf } from '../../config/routing/self-redirect.ts';
 import type { Config, Route } from '../../config/schema/schema.ts';
 import { upperEscapes } from '../../http/url/path-readings.ts';
-import { canonicalHost, type Target, targetAs } from '../../http/url/target.ts';
+import { canonicalHost, inBothSchemes, type Target, targetAs } from '../../http/url/target.ts';
 import { usualSpelling } from '../../http/url/url-spelling.ts';
-
-/** Plugins send purges by plain HTTP, whichever scheme visitors use. */
-export function inBothSchemes(target: Target): Target[] {
-  return (['http', 'https'] as const).map((scheme) =>
-    targetAs(target, scheme, canonicalHost(target.host, scheme) ?? target.host),
-  );
-}
 
 export interface PurgedSite {
   /** As the visitor knows it. */

@@ -45,6 +45,10 @@ export function normalizeSelection({
   };
 }
 
+/** Of cache keys or prefixes. A purge has each of them in both schemes, and its sender has named it once. */
+export const countPages = (list: readonly string[]): number =>
+  new Set(list.map((text) => text.replace(/^.*?:\/\//, ''))).size;
+
 /** Equal for equal selections. The shorter forms must stay: stored purges have digests of them. */
 export function selectionText({ keys, all, ...more }: PurgeSelection): string {
   const { tags, responseTags = [], prefixes, namespaces, soft } = more;

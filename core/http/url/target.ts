@@ -103,6 +103,13 @@ export function targetAs(target: Target, scheme: 'http' | 'https', host: string)
   return { ...target, scheme, host, canonicalUrl: `${scheme}://${host}${target.pathAndQuery}` };
 }
 
+/** The URL with http and with https. A default port becomes that of the other scheme, and any other port stays. */
+export function inBothSchemes(target: Target): Target[] {
+  return (['http', 'https'] as const).map((scheme) =>
+    targetAs(target, scheme, canonicalHost(target.host, scheme) ?? target.host),
+  );
+}
+
 function parseHost(authority: string, scheme: 'http' | 'https'): string | ParsedTarget {
   if (authority.includes('@')) return badTarget('userinfo');
   const bracket = authority.lastIndexOf(']');

@@ -163,7 +163,7 @@ describe('the method PURGE', () => {
       {
         status: 'ok',
         id: expect.any(String),
-        purged: { urls: [`http://${HOST}${page.path}`, `https://${HOST}${page.path}`], soft: false },
+        purged: { urls: [`http://${HOST}${page.path}`], soft: false },
         matched: 1,
       },
     ]);

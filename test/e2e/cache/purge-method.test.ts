@@ -97,6 +97,40 @@ const forwarded = (path: string) =>
     .wire({ on: `PURGE ${path}`, fields: ['authorization', 'fastly-key'] })
     .map((request) => request.replace(/^[\w-]+:/gm, (name) => name.toLowerCase()));
 
+describe(
+  'a purge by the admin API',
+  onlyIf(defaultWorld === 'plain', 'needs visitors of two schemes'),
+  () => {
+    const purge = async (json: object) =>
+      (await (await product.admin('/v1/purge', { method: 'POST', json })).json()) as {
+        purgeId: string;
+        matched: number;
+      };
+
+    it.each([
+      ['urls', 'https://closed.test/both/1', '/both/1', {}],
+      ['urls', 'http://closed.test:80/both/2', '/both/2', { soft: true }],
+      ['prefixes', 'https://closed.test:443/both/3/', '/both/3/a', {}],
+      ['prefixes', 'http://closed.test/both/4/', '/both/4/a', { soft: true }],
+    ])('of the %s %s reaches both schemes', async (kind, url, path, options) => {
+      const pages = [
+        await stored(`closed.test${path}`),
+        await stored(`closed.test${path}`, undefined, HTTPS),
+      ];
+      const selection = { [kind]: [url], ...options };
+      expect((await purge({ ...selection, dryRun: true })).matched).toBe(2);
+      const { purgeId } = await purge(selection);
+      expect(await hits(pages)).toEqual([false, false]);
+      const event = await waitUntil(async () => {
+        const response = await product.admin('/v1/events?type=purged');
+        const { events } = (await response.json()) as { events: { subject: string; detail: object }[] };
+        return events.find(({ subject }) => subject === purgeId);
+      });
+      expect(event.detail).toMatchObject({ [kind]: 1 });
+    });
+  },
+);
+
 describe('a purge with a token', () => {
   it('reaches both schemes', onlyIf(defaultWorld === 'plain', 'needs visitors of two schemes'), async () => {
     const pages = [await stored('token.test/k'), await stored('token.test/k', undefined, HTTPS)];
@@ -264,7 +298,7 @@ describe('a purge from an address in purgeAllow', () => {
   it('purges only the home page for BAN /, and reports that', async () => {
     const pages = [await stored('cms.test/'), await stored('cms.test/l')];
     expect(JSON.parse(`${(await send(BAN, 'cms.test/', from(CMS))).body}`)).toMatchObject({
-      purged: { urls: ['http://cms.test/', 'https://cms.test/'] },
+      purged: { urls: ['http://cms.test/'] },
       matched: 1,
     });
     expect(await hits(pages)).toEqual([false, true]);
