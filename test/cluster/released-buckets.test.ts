@@ -26,7 +26,6 @@ function testsOf(name: string): void {
     await loadBucket(store, join(STATES, name, 'bucket.tar.gz'));
     // No start may replace the stored configuration with this one.
     cluster = new Cluster(store, { config: {} });
-    await cluster.start();
   });
   afterAll(async () => {
     await cluster?.close();
@@ -37,5 +36,5 @@ function testsOf(name: string): void {
     const { url, api } = cluster.servers[0].running;
     return { url, api, admin: (path: string, init?: AdminInit) => api.send(path, init as CallOptions) };
   };
-  testsOfHeldState(heldBy(name), product, { isCluster: true });
+  testsOfHeldState(heldBy(name), () => cluster.start(), product, { isCluster: true });
 }

@@ -1,5 +1,8 @@
 // What a stored state holds, as noted when it was made: every later version of the product must find all of it.
 
+/** A loopback address at which nobody is likely to listen when the state is opened later. */
+export const ORIGIN = { host: '127.77.0.1', port: 7077 };
+
 /** A stored response that the release served to an anonymous client, for whom it was not meant. */
 export interface UnsafeResponse {
   readonly path: string;

@@ -1,6 +1,8 @@
 // The tests that look for everything that a stored state holds, for single servers and for clusters alike.
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { FILE_COMPARE_FIELD, FILE_DIGEST_FIELD } from '../../core/config/file-headers.ts';
@@ -12,7 +14,7 @@ import { startWebhookReceiver } from '../support/origins/webhook-receiver.ts';
 import { adminCalls } from '../support/product/admin-calls.ts';
 import type { Product } from '../support/product/product.ts';
 import { waitUntil } from '../support/wait-until.ts';
-import type { HeldState } from './held-state.ts';
+import { type HeldState, ORIGIN } from './held-state.ts';
 
 export const STATES = join(repository, 'test/states');
 const folders = readdirSync(STATES, { withFileTypes: true }).flatMap((entry) =>
@@ -26,19 +28,37 @@ export function heldBy(release: string): HeldState {
 }
 
 /**
- * The caller's `beforeAll` must have started the product on that state. The order matters: the later tests change what
- * the earlier ones read.
+ * Answers with 502 at the origins' address. On a slow machine the first lookup of a discovery times out. A refused probe
+ * would then remove the discovered backend, and its stored health with it. A probe that gets 502 does not.
+ */
+async function occupyOriginAddress(): Promise<AsyncDisposable> {
+  const server = createServer((_, response) => response.writeHead(502, { connection: 'close' }).end());
+  await waitUntil(() =>
+    once(server.listen(ORIGIN), 'listening').then(
+      () => true,
+      // Another run has the address for a moment. A system without this address refuses no connection to it.
+      ({ code }) => code !== 'EADDRINUSE',
+    ),
+  );
+  return { [Symbol.asyncDispose]: async () => void server.close() };
+}
+
+/**
+ * `start` starts the product on that state. The order matters: the later tests change what the earlier ones read.
  */
 export function testsOfHeldState(
   held: HeldState,
+  start: () => Promise<unknown>,
   product: () => Pick<Product, 'url' | 'api' | 'admin'>,
   { isResized = false, isCluster = false },
 ): void {
-  /** Read at the start, since the backends are gone, and their probes fail from then on. */
+  /** No probe passes, and it takes a hundred to fail a healthy backend, so these statuses can only be the stored ones. */
   let pools: Record<string, { backends: object }>;
   const { call, read, currentVersion } = adminCalls(product);
 
   beforeAll(async () => {
+    await using _origin = await occupyOriginAddress();
+    await start();
     ({ pools } = await read<{ pools: typeof pools }>('/v1/health'));
   });
 
@@ -128,7 +148,9 @@ export function testsOfHeldState(
     // The resolver is gone, so only the stored list can name the backend of the first pool.
     it('contains the discovered backends and their health', () => {
       expect(Object.keys(pools.named?.backends ?? {})).toEqual([discoveredId]);
-      expect(pools.registered?.backends).toMatchObject({ [discoveredId]: { state: 'healthy' } });
+      expect(pools.registered?.backends).toMatchObject({
+        [discoveredId]: { state: 'healthy', reason: '1 health check passed' },
+      });
     });
   }
 

@@ -14,11 +14,9 @@ import { reservePort } from '../../tools/bench/harness/reserve-port.ts';
 import { SECRETS } from '../../tools/bench/torture/cluster/servers.ts';
 import { BUCKET, startStore, storeVariables } from '../../tools/bench/torture/cluster/store.ts';
 import { packBucket } from './bucket-archive.ts';
-import type { HeldState, UnsafeResponse } from './held-state.ts';
+import { type HeldState, ORIGIN, type UnsafeResponse } from './held-state.ts';
 
 const HOST = 'shop.test';
-/** A loopback address at which nobody is likely to listen when the state is opened later. */
-const ORIGIN = { host: '127.77.0.1', port: 7077 };
 const RESOLVER_PORT = 7053;
 /** About 68 years: a cache takes no more. */
 const LONG = { 'Cache-Control': 'max-age=2147483648' };

@@ -95,7 +95,6 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     stateDir = mkdtempSync(join(tmpdir(), 'roundel-released-'));
     execFileSync('tar', ['-C', stateDir, '-xzf', join(STATES, release, 'state.tar.gz')]);
     if (upgrade === 'killed during its migration') writtenMeanwhile = await killDuringMigration(stateDir);
-    product = await startProduct({ stateDir });
   });
   afterAll(async () => {
     await product?.stop();
@@ -109,7 +108,10 @@ function testsOf(release: string, upgrade: (typeof UPGRADES)[number]): void {
     });
   }
 
-  testsOfHeldState(held, () => product, { isResized: upgrade === 'resized' });
+  const start = async () => {
+    product = await startProduct({ stateDir });
+  };
+  testsOfHeldState(held, start, () => product, { isResized: upgrade === 'resized' });
 
   // This does not depend on shards.
   if (upgrade === 'resized') return;
