@@ -19,16 +19,6 @@ export type CacheDecision =
       readonly reason: string;
       readonly ttlSeconds: number;
     }
-  /**
-   * A range is stored, and the client wants more. If `rest` is true, request the bytes after the stored range and
-   * combine both. Otherwise forward the client's request, and combine the ranges if possible.
-   */
-  | {
-      readonly type: 'extend';
-      readonly forward: ForwardReason;
-      readonly reason: string;
-      readonly rest: boolean;
-    }
   /** Nothing usable is stored. */
   | { readonly type: 'miss'; readonly forward: ForwardReason; readonly reason: string }
   /** The client accepts only a stored response (only-if-cached), and there is none: 504. */

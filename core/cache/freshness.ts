@@ -47,14 +47,12 @@ const msMaxOf = (status: number): number => (status >= 400 ? ERROR_MS_MAX : Infi
 
 /** The lifetime that the route gives a response which states none; null if it gives none. */
 export function routeLifetimeMs(
-  sentStatus: number,
+  status: number,
   {
     statusTtlSeconds = {},
     defaultTtlSeconds = 0,
   }: Pick<ReusePolicy, 'statusTtlSeconds' | 'defaultTtlSeconds'>,
 ): number | null {
-  // A partial response has the same TTL as the full one.
-  const status = sentStatus === 206 && !Object.hasOwn(statusTtlSeconds, '206') ? 200 : sentStatus;
   const ofStatus = Object.hasOwn(statusTtlSeconds, status) ? statusTtlSeconds[status] : undefined;
   if (ofStatus !== undefined) return ofStatus * 1000;
   const hasDefault = defaultTtlSeconds > 0 && HEURISTICALLY_CACHEABLE.has(status);

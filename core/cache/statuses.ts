@@ -12,14 +12,13 @@ export const STATUSES_OF_THE_REQUEST: ReadonlySet<number> = new Set([
 
 /**
  * Codes whose caching rules this cache implements (RFC 9111 §5.2.2.3 `must-understand`): the final codes of RFC 9110
- * without special rules, and 206, whose rules are in partial-responses.ts.
+ * without special rules.
  */
 export const UNDERSTOOD: ReadonlySet<number> = new Set([
   ...HEURISTICALLY_CACHEABLE,
   201,
   202,
   205,
-  206,
   302,
   303,
   307,

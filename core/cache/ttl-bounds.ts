@@ -37,7 +37,7 @@ function mayBeRaised(input: TtlBoundsInput): boolean {
   const { status, fields, cacheControl, lifetime, identity, bornAt, receivedAt } = input;
   if (lifetime.from !== 'response' && lifetime.from !== 'heuristic') return false;
   // Errors and temporary redirects should not outlast their cause.
-  if (status >= 400 || !(HEURISTICALLY_CACHEABLE.has(status) || status === 206)) return false;
+  if (status >= 400 || !HEURISTICALLY_CACHEABLE.has(status)) return false;
   // Revalidation is how an origin checks each client's credentials or session.
   if (identity.credentials !== 'none' || limitedTo(cacheControl, 'no-cache') === 'all') return false;
   // A targeted header lets the edge keep a private response for the time that it states, and no longer.

@@ -178,6 +178,38 @@ describe('cached responses', () => {
     });
   });
 
+  it('a part that release 0.9.0 stored counts as absent, and hides no full response', async () => {
+    const key = urlKeyIn(0, 2, 'part');
+    const warn = vi.spyOn(console, 'warn');
+    onTestFinished(() => warn.mockRestore());
+    const warnings = () => warn.mock.calls.filter(([message]) => String(message).includes(key));
+    const writeEdited = async (variant: string, edit: object) => {
+      const token = tokenOf(await lookUp(key));
+      const command = fill(key, token, '01', [['etag', '"1"']]) as UnstagedCommand & { meta: string };
+      const meta = JSON.stringify({ ...JSON.parse(command.meta), ...edit });
+      expect(await write(key, { ...command, variant, meta } as UnstagedCommand)).toEqual({ type: 'filled' });
+    };
+    const lookUpRange = () => lookUp(key, { fields: [['range', 'bytes=0-1']], wantLease: false });
+
+    await writeEdited('part ', { format: 3, status: 206, part: { first: 0, last: 1, completeBytes: 10 } });
+    expect(await lookUpRange()).toMatchObject({
+      decision: { type: 'miss', forward: 'uri-miss' },
+      meta: null,
+    });
+    expect(warnings()).toEqual([]);
+
+    // Any other format that cannot be read is reported.
+    await writeEdited('', { format: 99 });
+    await lookUpRange();
+    expect(warnings()).toHaveLength(1);
+
+    await writeEdited('', { part: null });
+    const hit = await lookUpRange();
+    expect(hit).toMatchObject({ decision: { type: 'hit' }, isOnlyChoice: true });
+    expect(decodeStored(hit.meta ?? '')).toMatchObject({ status: 200 });
+    expect(decodeStored(hit.meta ?? '')).not.toHaveProperty('part');
+  });
+
   it('a large response comes as a stream', async () => {
     const key = urlKeyIn(1, 1);
     const body = pattern(2_300_000);

@@ -30,19 +30,19 @@ export function fitOf(
   const { decision } = decideReuse(request, [stored], nowMs, policy);
   const isWhole = body instanceof Uint8Array;
   if (decision.type !== 'hit') {
-    if (['vary-miss', 'uri-miss', 'partial'].includes(decision.reason)) return 'other-variant';
+    if (['vary-miss', 'uri-miss'].includes(decision.reason)) return 'other-variant';
     if (!TOO_OLD.has(decision.reason) || stored.freshUntilAt <= stored.receivedAt) return 'never';
     return !isWhole && body.end === 'open' && nowMs - stored.receivedAt >= REFETCH_MS ? 'too-old' : 'later';
   }
   if (isWhole) return 'now';
   const isReady = isPartialRequest(request)
-    ? isRangeNear(request, stored, body)
+    ? isRangeNear(request, body)
     : !waitsForLength(stored, body, nowMs);
   return isReady ? 'now' : 'later';
 }
 
-function isRangeNear({ fields }: KeyedRequest, { part }: StoredResponse, body: SharedBody): boolean {
-  if (body.lengthBytes === null || part !== null) return body.lengthBytes !== null;
+function isRangeNear({ fields }: KeyedRequest, body: SharedBody): boolean {
+  if (body.lengthBytes === null) return false;
   const requested = requestedRanges(fieldValue(fields, 'range') ?? '', body.lengthBytes);
   const [range, second] = requested.type === 'ranges' ? requested.ranges : [];
   return range !== undefined && second === undefined && range.first <= body.receivedBytes + NEAR_BYTES;

@@ -5,15 +5,12 @@
 // 2. It reflects every purge that the request must see (`isRecentEnough`). Either the fetch began after the request
 //    arrived, or the shard has since confirmed that the page was not purged (`recordConfirmation`).
 
-import { fieldValue } from '../../http/fields.ts';
 import { fetchIdOf, type Lease } from '../../sharding/leases/lease.ts';
 import type { LocalFetch, Position } from './local-fetch.ts';
 import type { Waiter } from './waiter.ts';
 
 /** At any weaker level, a replica that has not heard of a purge could confirm a fetch. */
 export const CONFIRM_LEVEL = 'linearizable';
-/** While this claim is held, only requests for the same range share a fetch. */
-export const RANGES_APART = 'ranges apart';
 
 export interface Candidates {
   /** The running fetches that may come to serve the request, oldest first. */
@@ -26,7 +23,7 @@ export interface Candidates {
 export function candidatesOf(waiter: Waiter, nowMs: number): Candidates {
   const ready: LocalFetch[] = [];
   const running = waiter.url.fetches(nowMs).filter((fetch) => {
-    if (fetch.response === null) return isExpectedToFit(waiter, fetch, nowMs);
+    if (fetch.response === null) return isExpectedToFit(waiter, fetch);
     const fit = waiter.fit(fetch.response, nowMs);
     if (fit === 'now') ready.push(fetch);
     else if (fetch === waiter.awaitedFetch) waiter.outcome = 'mismatch';
@@ -41,13 +38,9 @@ export function candidatesOf(waiter: Waiter, nowMs: number): Candidates {
 export function isExpectedToFit(
   { url, request, isUnleased }: Waiter,
   { request: other }: LocalFetch,
-  nowMs: number,
 ): boolean {
   if (isUnleased && other.form === 'full')
     return url.flightIdOf(other) === url.flightIdOf({ ...request, form: 'full' });
-  const areRangesApart = request.form === 'range' && url.isClaimed(RANGES_APART, nowMs);
-  if (areRangesApart && fieldValue(request.fields, 'range') !== fieldValue(other.fields, 'range'))
-    return false;
   return url.flightIdOf(other) === url.flightIdOf(request);
 }
 

@@ -105,8 +105,7 @@ function variesByForwardingHeader({ vary }: StoredResponse): boolean {
 }
 
 function isSameVariant(a: StoredResponse, b: StoredResponse): boolean {
-  const isSameKind = (a.part === null) === (b.part === null);
-  return isSameKind && sameText(a.vary, b.vary) && sameText(a.keyParts, b.keyParts);
+  return sameText(a.vary, b.vary) && sameText(a.keyParts, b.keyParts);
 }
 
 function sameText(a: SelectingFields, b: SelectingFields): boolean {

@@ -17,7 +17,6 @@ import {
 import { type Fields, fieldLines, fieldValue } from '../../http/fields.ts';
 import { parseHttpDate } from '../../http/http-date.ts';
 import type { CacheableRequest } from '../bypass.ts';
-import { storedRange } from '../partial-responses.ts';
 import { ageSecondsOf, type StoredResponse } from '../stored-response.ts';
 import { entityTagOf, lastModifiedAt } from '../validators.ts';
 
@@ -25,7 +24,6 @@ export type ServedBody =
   /** For HEAD, 304 and 416. */
   | { readonly type: 'none' }
   | { readonly type: 'whole' }
-  /** `range` is relative to the stored body. */
   | { readonly type: 'range'; readonly range: ByteRange }
   /** RFC 9110 §14.6. `contentType` is sent with each part; null if the response has none. */
   | {
@@ -35,7 +33,6 @@ export type ServedBody =
     };
 
 export interface RangeOfBody {
-  /** Relative to the stored body. */
   readonly range: ByteRange;
   readonly contentRange: string;
 }
@@ -69,10 +66,7 @@ const OF_BODY = [
  */
 const MULTIPART_BYTES_MAX = 4_194_304;
 
-/**
- * `bodyBytes` is the length of the stored body. O(fields). Throws if a stored range does not cover the request
- * (`canServe`), so that an incomplete body is never sent as complete.
- */
+/** `bodyBytes` is the length of the stored body. O(fields). */
 export function respondFromStored(
   stored: StoredResponse,
   request: CacheableRequest,
@@ -89,48 +83,28 @@ export function respondFromStored(
   // RFC 9110 §14.2: "A server MUST ignore a Range header field received with a request method that is unrecognized or
   // for which range handling is not defined. For this specification, GET is the only method".
   if (request.method === 'HEAD') return { status: stored.status, fields, body: { type: 'none' } };
-  const part = rangeResponse(stored, request, fields, bodyBytes, nowMs);
-  if (part !== null) return part;
-  if (stored.part !== null)
-    throw new Error('Cannot respond from a stored range: the requested bytes are outside it');
-  return { status: stored.status, fields, body: { type: 'whole' } };
+  const ranged = rangeResponse(stored, request, fields, stored.sliced?.bytes ?? bodyBytes, nowMs);
+  return ranged ?? { status: stored.status, fields, body: { type: 'whole' } };
 }
 
 /**
  * True if the request always gets the full response with its stored status and headers plus Age, so that it can be
  * prebuilt. O(fields).
  */
-export function isPlainFullRequest({ part }: StoredResponse, { method, fields }: CacheableRequest): boolean {
-  return method === 'GET' && part === null && !fields.some(([name]) => RANGE_AND_CONDITION_FIELDS.has(name));
+export function isPlainFullRequest({ method, fields }: CacheableRequest): boolean {
+  return method === 'GET' && !fields.some(([name]) => RANGE_AND_CONDITION_FIELDS.has(name));
 }
 
 const RANGE_AND_CONDITION_FIELDS = new Set(['range', 'if-none-match', 'if-modified-since']);
-
-/**
- * RFC 9111 §3.3: a partial response can serve requests for bytes within its range, and clients that already have this
- * representation.
- */
-export function canServe(stored: StoredResponse, request: CacheableRequest, nowMs: number): boolean {
-  if (stored.part === null || isNotModified(stored, request, nowMs)) return true;
-  if (request.method !== 'GET') return false;
-  const requested = rangesToServe(stored, request, stored.part.completeBytes, nowMs);
-  const { first, last } = stored.part;
-  return (
-    requested !== null &&
-    (requested.type === 'unsatisfiable' ||
-      requested.ranges.every((range) => first <= range.first && range.last <= last))
-  );
-}
 
 /** RFC 9110 §13.2.2 step 5. Returns null if the full body should be sent. */
 function rangeResponse(
   stored: StoredResponse,
   request: CacheableRequest,
   fields: Fields,
-  bodyBytes: number,
+  completeBytes: number,
   nowMs: number,
 ): ServedResponse | null {
-  const { first: heldFirst, completeBytes } = storedRange(stored, bodyBytes);
   const requested = rangesToServe(stored, request, completeBytes, nowMs);
   if (requested === null) return null;
   if (requested.type === 'unsatisfiable') {
@@ -138,9 +112,9 @@ function rangeResponse(
     const none = ['content-range', contentRange(null, completeBytes)] as const;
     return { status: 416, fields: [...kept, none], body: { type: 'none' } };
   }
-  const ranges = requested.ranges.map(({ first, last }) => ({
-    range: { first: first - heldFirst, last: last - heldFirst },
-    contentRange: contentRange({ first, last }, completeBytes),
+  const ranges = requested.ranges.map((range) => ({
+    range,
+    contentRange: contentRange(range, completeBytes),
   }));
   const [one] = ranges;
   if (ranges.length === 1 && one !== undefined) {
@@ -164,8 +138,7 @@ function rangesToServe(
   nowMs: number,
 ): Exclude<RequestedRanges, { type: 'ignored' }> | null {
   const value = fieldValue(request.fields, 'range');
-  const hasRanges = stored.status === 200 || stored.part !== null;
-  if (value === undefined || !hasRanges || !ifRangeHolds(stored, request, nowMs)) return null;
+  if (value === undefined || stored.status !== 200 || !ifRangeHolds(stored, request, nowMs)) return null;
   const requested = requestedRanges(value, completeBytes);
   if (requested.type === 'ignored') return null;
   const isUnordered = requested.type === 'ranges' && !areAscending(requested.ranges);

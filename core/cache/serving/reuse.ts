@@ -11,10 +11,9 @@ import {
 } from '../../http/caching/cache-control.ts';
 import { fieldLines } from '../../http/fields.ts';
 import { sessionCookieOf } from '../../http/session-cookies.ts';
-import { bypassReason, type CacheableRequest, isRangeRequest, type KeyedRequest } from '../bypass.ts';
+import { bypassReason, type CacheableRequest, type KeyedRequest } from '../bypass.ts';
 import type { CacheDecision } from '../decision.ts';
 import { withFallback } from '../fallback.ts';
-import { adjoinsStoredRange, fieldsForRemainder } from '../partial-responses.ts';
 import type { ReusePolicy } from '../policy.ts';
 import { haveSameSource } from '../route-scope.ts';
 import { isOnlyForAnonymous, isStaticAsset, isWronglyShared } from '../sharing-rule.ts';
@@ -23,7 +22,6 @@ import { ageSecondsOf, isRedirect, type StoredResponse } from '../stored-respons
 import { hasSeveralRanges } from '../storing/slices.ts';
 import { withinMaxTtl } from '../ttl-bounds.ts';
 import { hasValidator } from '../validators.ts';
-import { canServe } from './respond-from-stored.ts';
 import { selectStored } from './select-stored.ts';
 
 export interface Reuse {
@@ -104,26 +102,7 @@ function reuseOf(
     if (request.method === 'GET' && hasSeveralRanges(request.fields, selected.sliced.bytes))
       return miss('bypass', 'range');
   }
-  const bounded = withinMaxTtl(selected, policy);
-  if (!canServe(bounded, request, nowMs)) return decideExtension(bounded, index, request, nowMs);
-  return decideFreshness(bounded, index, request, requestControl, nowMs, policy);
-}
-
-/** RFC 9111 §3.3: an incomplete response can serve only the bytes it has. The rest must come from the origin. */
-function decideExtension(
-  selected: StoredResponse,
-  index: number,
-  request: CacheableRequest,
-  nowMs: number,
-): Reuse {
-  // RFC 9211 §2.2: "partial" refers to a fresh response.
-  const forward = nowMs < selected.freshUntilAt ? 'partial' : 'stale';
-  const rest = request.method === 'GET' && !isRangeRequest(request);
-  const isOfUse = rest
-    ? fieldsForRemainder(request.fields, selected) !== null
-    : adjoinsStoredRange(selected, request);
-  if (!isOfUse) return { decision: { type: 'miss', forward, reason: 'partial' }, index: null };
-  return { decision: { type: 'extend', forward, reason: 'partial', rest }, index };
+  return decideFreshness(withinMaxTtl(selected, policy), index, request, requestControl, nowMs, policy);
 }
 
 function decideFreshness(
@@ -166,9 +145,7 @@ function decideFreshness(
   // RFC 5861 §3: "caches MAY serve the response … after it becomes stale, up to the indicated number of seconds"; RFC
   // 9111 §4.2.4: unless the response forbids it.
   const staleMs = nowMs - selected.freshUntilAt;
-  // A partial response is not revalidated in the background: that would fetch the full response, which nobody has
-  // requested.
-  if (staleMs < staleWhileRevalidateMs(selected, policy) && selected.part === null) {
+  if (staleMs < staleWhileRevalidateMs(selected, policy)) {
     return { decision: { type: 'hit', ageSeconds, ttlSeconds, refresh: true }, index };
   }
   return validate('stale', 'stale');

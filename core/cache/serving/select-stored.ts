@@ -81,17 +81,14 @@ export function mayMatchSameRequest(a: StoredResponse, b: StoredResponse): boole
  */
 export function isPreferred(a: StoredResponse, b: StoredResponse): boolean {
   const [newer, older] = isNewer(a, b) ? [a, b] : [b, a];
-  const keepsPlace =
-    older.part === null && older.freshUntilAt > newer.receivedAt && isBetterCoded(older, newer);
+  const keepsPlace = older.freshUntilAt > newer.receivedAt && isBetterCoded(older, newer);
   return (keepsPlace ? older : newer) === a;
 }
 
 /**
- * RFC 9111 §4: "the most recent one (as determined by the Date header field)". If the dates are equal, a complete
- * response wins over a part, then the one received later.
+ * RFC 9111 §4: "the most recent one (as determined by the Date header field)". If the dates are equal, the one
+ * received later.
  */
 function isNewer(a: StoredResponse, b: StoredResponse): boolean {
-  if (a.dateAt !== b.dateAt) return a.dateAt > b.dateAt;
-  const [aIsFull, bIsFull] = [a.part === null, b.part === null];
-  return aIsFull === bIsFull ? a.receivedAt > b.receivedAt : aIsFull;
+  return a.dateAt === b.dateAt ? a.receivedAt > b.receivedAt : a.dateAt > b.dateAt;
 }

@@ -6,17 +6,11 @@ import type { SliceFill } from './slice-fill.ts';
 
 const WINDOW_MS = 60_000;
 export const PASS_THROUGH_MS = 600_000;
-const PARTS_MAX = 3;
-/** Further writes are kept for ranges that have been requested before, so that viewers cannot crowd those out. */
-const REPEATED_PARTS_MAX = 6;
-const RANGES_MAX = 32;
 
 export class LargeFile {
   readonly #lockAgeMs: number;
   #fills: SliceFill[] = [];
   #change = { at: -Infinity, until: -Infinity, generation: '', isRepeat: false };
-  #parts = { until: -Infinity, count: 0 };
-  #ranges: string[] = [];
 
   constructor(lockAgeMs: number) {
     this.#lockAgeMs = lockAgeMs;
@@ -74,14 +68,5 @@ export class LargeFile {
   /** Slicing would abort one download after another, as when the backends of a pool give the file different ETags. */
   isUnstable(nowMs: number): boolean {
     return this.#change.isRepeat && nowMs < this.#change.until;
-  }
-
-  /** Without slices a shard keeps one range, so a viewer would have each written to all replicas, only to replace the last. */
-  admitPart(range: string, nowMs: number): boolean {
-    if (nowMs >= this.#parts.until) this.#parts = { until: nowMs + WINDOW_MS, count: 0 };
-    const isAdmitted = this.#parts.count < (this.#ranges.includes(range) ? REPEATED_PARTS_MAX : PARTS_MAX);
-    this.#ranges = [...this.#ranges, range].slice(-RANGES_MAX);
-    if (isAdmitted) this.#parts.count++;
-    return isAdmitted;
   }
 }

@@ -1,6 +1,5 @@
 // Decides whether a range request should trigger a background fill of the full response, so that later requests for
-// other ranges hit the cache. Video players request only ranges; if only ranges were stored, each would replace the
-// previous one.
+// other ranges hit the cache. Video players request only ranges, and those are never stored.
 
 import { type ContentRange, isMultipart, rangeBytes, requestedRanges } from '../../http/caching/ranges.ts';
 import { type Fields, fieldValue } from '../../http/fields.ts';

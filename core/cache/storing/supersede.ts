@@ -6,6 +6,7 @@ import { responseControl } from '../../http/caching/targeted-control.ts';
 import { haveSameNames, isSameSelection } from '../../http/caching/vary.ts';
 import { isRangeRequest, type KeyedRequest } from '../bypass.ts';
 import { withFallback } from '../fallback.ts';
+import { withoutPart } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
 import { identityOf } from '../request-identity.ts';
 import { haveSameSource } from '../route-scope.ts';
@@ -26,7 +27,7 @@ export type Superseding =
 /** The cached response that a fetch concerns. */
 export interface Cached {
   readonly stored: StoredResponse;
-  /** It is another variant or a part, which could not have served the request. */
+  /** It is another variant, which could not have served the request. */
   readonly isSibling: boolean;
 }
 
@@ -48,7 +49,7 @@ export function decideStorableOver(cached: Cached | null, exchange: Exchange, po
   const storable = decideStorable(exchange, policy, variesByCoding);
   if (storable.type !== 'storable' || cached === null) return storable;
   const [{ stored, isSibling }, next] = [cached, storable.stored];
-  if (fullResponseStatus(stored) !== 200 || fullResponseStatus(next) === 200) return storable;
+  if (stored.status !== 200 || next.status === 200) return storable;
   // With other names in Vary, it would be selected for clients of the other variants.
   const isOwnVariant = isSibling && next.vary.length > 0 && haveSameNames(next.vary, stored.vary);
   return isOwnVariant || !haveSameSource(stored, next)
@@ -65,7 +66,7 @@ export function decideSuperseding(
 ): Superseding {
   const { stored, isSibling } = cached;
   if (stored.freshUntilAt > exchange.receivedAt || !isAboutResource(stored, exchange)) return 'unaffected';
-  const hasSameStatus = fullResponseStatus(exchange.response) === fullResponseStatus(stored);
+  const hasSameStatus = withoutPart(exchange.response).status === stored.status;
   if (storable.type === 'storable' && !isSibling) return 'replaced';
   if (!hasSameStatus || forbidsSharing(exchange, policy)) return 'withdrawn';
   // Without this variant's full body, only the headers could have shown that the page may no longer be shared.
@@ -83,11 +84,14 @@ export function concernsOnlyClient(
 ): boolean {
   if (!REASONS_OF_THE_CLIENT.has(reason)) return false;
   const request = { method: 'GET', fields: [], hasAssetPath: exchange.request.hasAssetPath };
-  return decideStorable({ ...exchange, request }, policy).type === 'storable';
+  return (
+    decideStorable({ ...exchange, request, response: withoutPart(exchange.response) }, policy).type ===
+    'storable'
+  );
 }
 
 /**
- * For a request that no stored variant or part can serve: the stored page that the origin's response may concern. A
+ * For a request that no stored variant can serve: the stored page that the origin's response may concern. A
  * stale one comes first, since only that can be withdrawn.
  */
 export function siblingOf(
@@ -116,10 +120,6 @@ export function isAboutResource(stored: StoredResponse, exchange: Exchange): boo
     identity.credentials !== 'unkeyed' ||
     (credentialsHash !== undefined && identity.credentialsHash === credentialsHash)
   );
-}
-
-function fullResponseStatus({ status }: { readonly status: number }): number {
-  return status === 206 ? 200 : status;
 }
 
 export function forbidsSharing({ response }: Exchange, { targetedFields }: CachePolicy): boolean {

@@ -47,6 +47,11 @@ export function warnAboutCache(
       'has no effect: a revalidated response keeps its own status',
     );
   }
+  if (Object.hasOwn(statusTtlSeconds, '206'))
+    warn(
+      [...path, 'cache', 'statusTtlSeconds', '206'],
+      'has no effect: ranges are served from the full response',
+    );
   const { maxTtlSeconds = Infinity, defaultTtlSeconds } = route.cache;
   const warnAboutTtl = (ttlSeconds: number, ...field: Path): void => {
     if (ttlSeconds > maxTtlSeconds)

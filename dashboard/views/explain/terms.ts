@@ -67,7 +67,7 @@ export const CACHE_REASONS: Terms<BypassReason> & Terms<string> = {
   crawl: 'during a crawl, a new URL is cached from its second request',
   'fetch-under-way': 'another request is fetching it',
   authorization: 'the request has Authorization, and the cached response is not public',
-  partial: 'only a part of the response is cached',
+  partial: 'a slice of the file is not cached yet',
   stale: 'its TTL has expired',
   'request-no-cache': 'the request has no-cache',
   'request-max-age': "the cached response is older than the request's max-age",

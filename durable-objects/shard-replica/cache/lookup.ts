@@ -16,6 +16,7 @@ import {
   decodeStored,
   encodeStored,
   freshMsWhenSent,
+  isStoredPart,
   type StoredResponse,
   staleSince,
 } from '../../../core/cache/stored-response.ts';
@@ -200,7 +201,7 @@ function decide(
     chosenFlight: chooseFlight(store.verdicts, request, decision, chosen?.stored, stored, nowMs),
   };
   if (chosen === undefined) {
-    const hasSiblings = decision.type !== 'hit' && ['vary-miss', 'partial'].includes(decision.reason);
+    const hasSiblings = decision.type !== 'hit' && decision.reason === 'vary-miss';
     const sibling = hasSiblings ? siblingOf(keyed, stored, nowMs) : undefined;
     return {
       type: 'decision',
@@ -308,7 +309,7 @@ function candidateOf(
     const shown = staleFrom === null ? usable : staleSince(usable, toLocalTime(state, staleFrom));
     return [{ row, stored: shown, isAsStored: shown === stored }];
   } catch (error) {
-    console.warn(`Cannot use a row of "${row.key}": ${String(error)}`);
+    if (!isStoredPart(row.value.meta)) console.warn(`Cannot use a row of "${row.key}": ${String(error)}`);
     return [];
   }
 }
@@ -327,7 +328,6 @@ function leaseTypeFor(decision: CacheDecision, request: LookupQuery): 'lease' | 
       return null;
     case 'miss':
     case 'revalidate':
-    case 'extend':
       return decision.forward !== 'bypass' && decision.forward !== 'method' ? leaseType : null;
   }
 }

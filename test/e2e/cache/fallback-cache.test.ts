@@ -276,29 +276,4 @@ describe('a retry that ends in the fallback pool', () => {
     await makeStale('/other');
     expect((await get('/head')).cache).toContain('; hit');
   });
-
-  it.each([
-    ['/rest', {}, 'bbbbbbbb', 'bbbbbbbb'],
-    ['/next', { Range: 'bytes=4-7' }, 'bbbb', 'aaaaaaaa'],
-  ])(
-    "is not combined with a range of the site's response: %s",
-    async (path, headers, expected, inNextOutage) => {
-      const part = (range: string, body: string) =>
-        `206\n${FRESH}\nETag: "1"\nContent-Range: bytes ${range}/8\n\n${body}`;
-      // The full response is fetched in parallel with the first range, and fails.
-      serve(site, path, part('0-3', 'aaaa'), '500', '503', page('aaaaaaaa', FRESH));
-      serve(spare, path, part('4-7', 'bbbb'), page('bbbbbbbb', FRESH));
-      await get(path, { headers: { Range: 'bytes=0-3' } });
-      await product.settled(path);
-      expect(fetches(site, path)).toBe(2);
-      expect((await get(path, { headers })).body).toBe(expected);
-      expect((await cached(path)).body).toBe('aaaaaaaa');
-      // A stale response shows what was stored for the fallback pool, if that is complete.
-      await makeStale(path);
-      serve(spare, path, '503');
-      await switchTo('spare');
-      expect((await get(path)).body).toBe(inNextOutage);
-      await switchTo('web');
-    },
-  );
 });

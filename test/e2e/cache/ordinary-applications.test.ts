@@ -298,21 +298,19 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(requestedRanges(path)).toEqual(['bytes=0-']);
     });
 
-    it.each([
-      ['100000-199999', 'all'],
-      ['-100000', 'all'],
-      // What is stored already is not requested again.
-      ['0-99999', 'bytes=100000-'],
-    ])('is stored in full while a player gets bytes %s of it', async (range, rest) => {
-      const path = `/films/from${range}`;
-      const part = await play(path, range);
-      expect([part.status, part.body.length]).toEqual([206, 100_000]);
-      expect(part.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored; detail=whole-follows');
-      await untilFullyStored(path);
-      const { headers, body } = await requestEdge(product.url, EDGE, { path });
-      expect([String(headers['cache-status']).includes('; hit'), body.equals(film)]).toEqual([true, true]);
-      expect(requestedRanges(path)).toEqual([`bytes=${range}`, rest]);
-    });
+    it.each(['100000-199999', '-100000', '0-99999'])(
+      'is stored in full while a player gets bytes %s of it',
+      async (range) => {
+        const path = `/films/from${range}`;
+        const part = await play(path, range);
+        expect([part.status, part.body.length]).toEqual([206, 100_000]);
+        expect(part.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; detail=whole-follows');
+        await untilFullyStored(path);
+        const { headers, body } = await requestEdge(product.url, EDGE, { path });
+        expect([String(headers['cache-status']).includes('; hit'), body.equals(film)]).toEqual([true, true]);
+        expect(requestedRanges(path)).toEqual([`bytes=${range}`, 'all']);
+      },
+    );
 
     it('serves range requests of other clients while it is still being fetched', async () => {
       const path = '/films/slow';
@@ -355,7 +353,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
       expect(part.cache).toContain('detail=whole-too-large');
       const all = await play(path, '0-');
       expect([all.status, all.body.equals(large)]).toEqual([206, true]);
-      expect(all.cache).toMatch(/^Roundel; fwd=(uri-miss|partial); fwd-status=206; detail=too-large$/);
+      expect(all.cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; detail=too-large');
       expect(requestedRanges(path)).toEqual(['bytes=500000-500009', 'bytes=0-']);
     });
   });

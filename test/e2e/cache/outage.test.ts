@@ -101,8 +101,6 @@ describe('without a shard, HEAD and range requests', () => {
 
   it.for([
     ['share fetches for different ranges of a small file', 1_000_000, 30, 2],
-    ['share fetches for equal ranges of a file over the limit', 3_000_000, 1, 2],
-    // Memory keeps one range per URL, so the number of fetches depends on when the requests arrive.
     ['get their own range of a file over the limit', 2_999_998, 3, 30],
   ] as const)('%s', async ([, bytes, ranges, fetches], { expect }) => {
     const path = `/film/${bytes}`;

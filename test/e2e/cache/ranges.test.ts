@@ -78,120 +78,52 @@ describe('a partial response from an origin', () => {
     return String(response.headers['cache-status']).includes('; hit') ? response : null;
   };
 
-  /** The full response that is fetched in the background is not storable. */
-  const getAlone = async (path: string, range: string) => {
+  it('is not stored, so the ranges of a replaced file are all of the new version', async () => {
+    const path = newPath('part');
+    // The full response that is fetched in the background is not storable.
+    origin().script({ ...part(path, '0123456789', 0, 1), times: 1 });
     origin().script({ on: path, times: 1, answer: '200\nCache-Control: private\n\nmine' });
-    const response = await get(path, range);
+    const first = await get(path, '0-1');
+    expect([first.status, first.body.toString()]).toEqual([206, '01']);
     await waitUntil(() => fetches(path) === 2);
-    // A request that arrives during that fetch may find its lease taken, and then stores nothing.
     await site.product.settled(path);
-    return response;
-  };
+    origin().script(part(path, 'abcdefghijkl', 0, 1));
+    const { body, headers } = await get(path, '0-1');
+    expect([body.toString(), headers['content-range']]).toEqual(['ab', 'bytes 0-1/12']);
+  });
 
-  it('serves only the bytes that it contains, at every edge', async () => {
+  it('is followed by the full response, which serves every range at every edge', async () => {
     const path = newPath('part');
     origin().script(part(path, '0123456789', 4, 9));
-    const first = await getAlone(path, '4-9');
-    expect([first.status, first.body.toString()]).toEqual([206, '456789']);
-    expect(first.headers['cache-status']).toMatch(/^Roundel; fwd=uri-miss; fwd-status=206; stored/);
-    const inside = await waitUntil(() => isHit(path, '6-7', 1));
-    expect([inside.status, inside.body.toString(), inside.headers['content-range']]).toEqual([
-      206,
-      '67',
-      'bytes 6-7/10',
-    ]);
-    expect(fetches(path)).toBe(2);
     origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\n0123456789' });
-    const whole = await get(path);
-    expect([whole.status, whole.body.toString()]).toEqual([200, '0123456789']);
-    expect(whole.headers['cache-status']).toMatch(/^Roundel; fwd=partial; fwd-status=200; stored/);
+    const first = await get(path, '4-9');
+    expect([first.status, first.body.toString()]).toEqual([206, '456789']);
+    expect(first.headers['cache-status']).not.toContain('stored');
+    const { status, body, headers } = await waitUntil(() => isHit(path, '2-5', 1));
+    expect([status, body.toString(), headers['content-range']]).toEqual([206, '2345', 'bytes 2-5/10']);
+    expect(fetches(path)).toBe(2);
   });
 
   it.each([
-    ['short', 10, 5],
-    ['a beginning in chunks and a short rest', 700_000, 650_000],
-    ['a short beginning and a long rest', 1_400_000, 200_000],
-  ])('is completed by fetching the remaining range: %s', async (_what, bytes, firstBytes) => {
+    ['a small file', 10, [200, 'abcdefghij']],
+    ['a file that is too large for the cache', 100_000_000, [503, '']],
+  ])('ends the use of a stale version that %s has replaced', async (_, bytes, inOutage) => {
     const path = newPath('part');
-    const whole = Array.from({ length: bytes / 10 }, (_, i) => String(i).padStart(10, '.')).join('');
-    origin().script(part(path, whole, 0, firstBytes - 1));
-    await getAlone(path, `0-${firstBytes - 1}`);
-    await waitUntil(() => isHit(path, '0-1'));
-    const rest = part(path, whole, firstBytes, '');
-    origin().script({ ...rest, when: [...rest.when, 'If-Range: "p"'] });
-    const completed = await get(path);
-    expect([completed.status, completed.headers['content-length']]).toEqual([200, String(bytes)]);
-    expect(completed.headers['content-range']).toBeUndefined();
-    expect(completed.headers['cache-status']).toMatch(
-      /^Roundel; fwd=partial; fwd-status=206; stored; key="[^"]+"$/,
-    );
-    expect(completed.body.toString() === whole).toBe(true);
-    const again = await waitUntil(() => isHit(path));
-    expect([again.status, again.body.toString() === whole]).toEqual([200, true]);
-    expect(fetches(path)).toBe(3);
-  });
+    const serve = (answer: string, when: string[] = []) =>
+      origin().script({ on: path, when, times: 1, answer });
+    const control = 'Cache-Control: max-age=0, stale-if-error=600';
+    const settled = (range?: string) => get(path, range).finally(() => site.product.settled(path));
+    serve(`200\n${control}\nETag: "1"\n\nold`);
+    await settled();
+    serve('503');
+    expect((await settled()).body.toString()).toBe('old');
 
-  it.each(['short-body', 'reset-mid-body'] as const)(
-    'is not completed if the remaining range is truncated: %s',
-    async (fault) => {
-      const path = newPath('part');
-      const whole = '0123456789'.repeat(20_000);
-      origin().script(part(path, whole, 0, 4));
-      await getAlone(path, '0-4');
-      await waitUntil(() => isHit(path, '0-4'));
-      origin().script({ ...part(path, whole, 5, ''), times: 1, fault, faultAfterBytes: 150_000 });
-      await expect(get(path)).rejects.toThrow();
-      origin().script(part(path, whole, 5, ''));
-      expect((await get(path)).body.toString() === whole).toBe(true);
-    },
-  );
-
-  it('that does not match the stored range is replaced by the full response', async () => {
-    const path = newPath('part');
-    origin().script(part(path, '0123456789', 0, 4));
-    await getAlone(path, '0-4');
-    await waitUntil(() => isHit(path, '0-4'));
-    const rest = part(path, 'abcdefghij', 5, '');
-    origin().script({ ...rest, answer: rest.answer.replace('"p"', '"q"') });
-    origin().script({ on: path, answer: '200\nCache-Control: max-age=600\nETag: "q"\n\nabcdefghij' });
-    const got = await get(path);
-    expect([got.status, got.body.toString()]).toEqual([200, 'abcdefghij']);
-    expect(fetches(path)).toBe(4);
-  });
-
-  it('is merged with adjacent ranges until it is complete', async () => {
-    const path = newPath('part');
-    const whole = '0123456789'.repeat(60_000);
-    origin().script(part(path, whole, 0, 299_999));
-    origin().script(part(path, whole, 300_000, 599_999));
-    await getAlone(path, '0-299999');
-    await waitUntil(() => isHit(path, '0-1'));
-    const second = await get(path, '300000-599999');
-    expect(second.headers['cache-status']).toMatch(/fwd=partial; fwd-status=206; stored/);
-    expect((await waitUntil(() => isHit(path, '299990-300009'))).body.toString()).toBe(
-      '01234567890123456789',
-    );
-    const all = await waitUntil(() => isHit(path));
-    expect([all.status, all.body.toString() === whole]).toEqual([200, true]);
-    expect(fetches(path)).toBe(3);
-  });
-
-  it('without a validator leads to a request for the remaining range, except where the pool allows only one attempt', async () => {
-    for (const [host, range] of [
-      ['cached.test', 'range: bytes=5-'],
-      ['once.test', ''],
-    ] as const) {
-      const path = newPath('part');
-      const { answer: response, ...beginning } = part(path, '0123456789', 0, 4);
-      origin().script({ ...beginning, answer: response.replace('ETag: "p"\n', '') });
-      origin().script({ on: path, answer: '200\nCache-Control: max-age=600\n\n0123456789' });
-      await site.requestSettled(host, { path, headers: { range: 'bytes=0-4' } });
-      const again = await request(host, { path, headers: { range: 'bytes=0-4' } });
-      expect(again.headers['cache-status']).toContain('; hit');
-      expect((await request(host, { path })).body.toString()).toBe('0123456789');
-      const [, second] = origin().ledger.wire({ on: path, fields: ['range'] });
-      expect(second?.toLowerCase().split('\n')[1] ?? '').toBe(range);
-    }
+    serve(`206\n${control}\nETag: "2"\nContent-Range: bytes 0-1/${bytes}\n\nab`, ['Range: bytes=0-1']);
+    if (bytes === 10) serve(`200\n${control}\nETag: "2"\n\nabcdefghij`);
+    expect((await settled('0-1')).body.toString()).toBe('ab');
+    origin().script({ on: path, answer: '503' });
+    const { status, body } = await get(path);
+    expect([status, body.toString()]).toEqual(inOutage);
   });
 
   it.each(['Content-Range: bytes 2-4/10\n', ''])(
@@ -214,17 +146,6 @@ describe('a partial response from an origin', () => {
     await waitUntil(() => isHit(path, '0-4'));
     const { body, headers } = await get(path);
     expect([body.toString(), headers['content-range']]).toEqual(['0123456789', undefined]);
-  });
-
-  it('is not completed by a fragment with status 200', async () => {
-    const path = newPath('part');
-    origin().script(part(path, '0123456789', 0, 4));
-    await getAlone(path, '0-4');
-    await waitUntil(() => isHit(path, '0-4'));
-    const rest = part(path, '0123456789', 5, '');
-    origin().script({ ...rest, answer: rest.answer.replace('206', '200') });
-    origin().script({ on: path, answer: '200\n\n0123456789' });
-    expect((await get(path)).body.toString()).toBe('0123456789');
   });
 
   it('makes no other request wait', async () => {

@@ -97,13 +97,12 @@ describe('a large file', () => {
     await read(file, undefined, {}, { range: 'bytes=-7', 'if-range': '"0"' });
   });
 
-  it.each<[string, number, ...[number, number][]]>([
+  it.each<[string, number, [number, number]]>([
     ['slices', SMALL, [0, 9]],
     ['one range with every byte', 500, [0, 499]],
-    ['adjoining ranges', 500, [0, 199], [200, 499]],
-  ])('announces ranges in a 200 that is made of %s', async (_, length, ...ranges) => {
+  ])('announces ranges in a 200 that is made of %s', async (_, length, range) => {
     const file = origin.add(length, { 'accept-ranges': undefined });
-    for (const range of ranges) await fill(file, range);
+    await fill(file, range);
     const { status, headers } = await get(file);
     expect([status, headers['accept-ranges'], asked(file)]).toEqual([200, 'bytes', []]);
   });
@@ -155,20 +154,14 @@ describe('a large file', () => {
     expect(notCached?.reasons).toMatchObject([{ reason, remedy: expect.stringMatching(/\S/) }]);
   });
 
-  it('keeps one range in its shard on a route without slices, which a viewer replaces only a few times', async () => {
+  it('passes every range through on a route without slices', async () => {
     const file = origin.add(SMALL);
-    const part = (first: number) =>
-      read(file, [first, first + 9], { host: 'whole.test' }).finally(() => product.settled(file.path));
-    const isHit = async (first: number) => (await part(first)).includes('; hit');
-    expect(await part(0)).toBe('Roundel; fwd=uri-miss; fwd-status=206; stored; detail=whole-too-large');
-    await waitUntil(() => isHit(0));
-    let stored = 0;
-    for (let first = 100; first < 2_000; first += 100) if ((await part(first)).includes('stored')) stored++;
-    expect(stored).toBeLessThanOrEqual(3);
-    expect(await part(1_000)).toContain('stored');
-    await waitUntil(() => isHit(1_000));
-    expect(await read(file, [0, 1_000], { host: 'whole.test' })).not.toContain('stored');
-    await read(file, undefined, { host: 'whole.test' });
+    for (const _ of [1, 2]) {
+      const cache = await read(file, [0, 9], { host: 'whole.test' });
+      expect(cache).toBe('Roundel; fwd=uri-miss; fwd-status=206; detail=whole-too-large');
+      await product.settled(file.path);
+    }
+    expect(asked(file)).toHaveLength(2);
   });
 
   it('is a miss once the route does not slice', async () => {

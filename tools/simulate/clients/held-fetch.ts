@@ -49,7 +49,6 @@ function storedOf(text: string, nowMs: number): StoredResponse {
   return {
     status: 200,
     fields: [['etag', text]],
-    part: null,
     vary: [],
     keyParts: [],
     requestedAt: nowMs,

@@ -75,7 +75,7 @@ export interface CacheForward extends Fetching {
   readonly spareDiskBytes?: number;
   /** A stored response that may not be used as it is. */
   readonly stale: StaleEntry | null;
-  /** The stored response that this fetch revalidates, if neither `stale` nor `part` holds it. */
+  /** The stored response that this fetch revalidates, if `stale` does not hold it. */
   readonly revalidates?: StoredResponse;
   /** Another variant of the page, which is removed if this fetch shows that the page is withdrawn. */
   readonly sibling?: StoredResponse | null;
@@ -83,19 +83,6 @@ export interface CacheForward extends Fetching {
   readonly hasFreshVariant: boolean;
   /** Another request's fetch of this response has failed or is overdue, so `stale` is served without a fetch. */
   readonly skipsOrigin?: boolean;
-  /** A stored partial response, to be joined with what the origin sends. */
-  readonly part: PartialEntry | null;
-}
-
-export interface PartialEntry {
-  readonly stored: StoredResponse;
-  readonly body: StoredBody;
-  readonly bodyBytes: number;
-  /**
-   * True if the full response is wanted, so the remainder is requested from the origin. Otherwise the client's own
-   * request is forwarded.
-   */
-  readonly rest: boolean;
 }
 
 export interface StaleEntry {
@@ -171,8 +158,7 @@ export function cacheDecisionOf(method: string, result: CacheResult): CacheDecis
   }
 }
 
-/** Cancels stored bodies that will not be used. */
-export function discardBodies({ stale, part }: CacheForward): void {
+/** Cancels a stored body that will not be used. */
+export function discardStale({ stale }: CacheForward): void {
   discard(stale?.body ?? null);
-  discard(part?.body ?? null);
 }

@@ -7,7 +7,7 @@ import type { RequestContext } from '../request/request-context.ts';
 export function exchangeOf(
   ctx: RequestContext,
   origin: OriginResult,
-  fields = origin.sentFields ?? ctx.fields,
+  fields = ctx.fields,
   method = ctx.method,
 ): Exchange {
   const { response, pool, requestedAt, receivedAt } = origin;

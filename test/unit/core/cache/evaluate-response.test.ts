@@ -20,13 +20,12 @@ const NOW = Date.UTC(2026, 10, 21, 12);
 const COOKIE: Fields = [['set-cookie', 'a=1']];
 const EVENTS: Fields = [['content-type', 'text/event-stream']];
 const FRAGMENT: Fields = [['content-range', 'bytes 0-0/2']];
-const PART = { first: 0, last: 0, completeBytes: 2 };
 
 function evaluate({ status = 200, control = 'max-age=60', fields = [], ...given }: Given) {
   const identity = { ...identityOf({ fields: [] }, []), ...given.identity };
   return evaluateResponse(
     { status, fields: [['cache-control', control], ...fields] },
-    { keyParts: [], vary: [], part: null, identity, requestedAt: NOW, receivedAt: NOW, ...given.context },
+    { keyParts: [], vary: [], identity, requestedAt: NOW, receivedAt: NOW, ...given.context },
     { ...DEFAULT_CACHE_POLICY, ...given.policy },
   );
 }
@@ -66,7 +65,6 @@ it.each<[string, boolean, Given]>([
   ['x-user', false, { fields: [['x-user', 'ann']], control: 'no-cache="x-user", max-age=60' }],
   ['set-cookie', false, { fields: COOKIE, policy: { setCookie: 'strip' } }],
   ['set-cookie', true, { fields: COOKIE, policy: { setCookie: 'keep' } }],
-  ['content-range', false, { status: 206, fields: FRAGMENT, context: { part: PART } }],
   ['content-range', false, { fields: [['content-range', 'bytes 0-1/2']] }],
   ['content-length', true, { fields: [['content-length', '2']] }],
 ])('keeps %s: %s for %j', (name, isKept, given) => {

@@ -40,7 +40,7 @@ function fitFor({
 }: Case) {
   const decision = decideStorable(
     {
-      request: { method: 'GET', fields: status === 206 ? [['range', 'bytes=2000000-']] : [] },
+      request: { method: 'GET', fields: [] },
       response: { status, fields: Object.entries({ 'cache-control': 'max-age=60', ...response }) },
       keyParts: [],
       requestedAt: NOW,
@@ -53,11 +53,6 @@ function fitFor({
   return fitOf({ stored: decision.stored, body, tags: [] }, waiting, POLICY, NOW + afterMs);
 }
 
-const PART = {
-  status: 206,
-  response: { 'content-range': 'bytes 2000000-2000019/2000020', etag: '"1"' },
-  body: arriving(20),
-};
 const RELOAD = { request: { 'cache-control': 'no-cache' }, afterMs: 1_000 };
 
 it.each<[string, string, Case]>([
@@ -68,8 +63,6 @@ it.each<[string, string, Case]>([
     'other-variant',
     { status: 301, response: { location: '/' }, isAlias: true },
   ],
-  ['a range outside its part', 'other-variant', { ...PART, request: { range: 'bytes=0-1' } }],
-  ['a range within its part', 'now', { ...PART, request: { range: 'bytes=2000001-2000002' } }],
   ['credentials', 'never', { request: { authorization: 'Bearer 1' } }],
   [
     'anybody, if it arrives stale',

@@ -20,7 +20,6 @@ const RULES: LegacyRules = {
 const LEGACY: StoredResponse = {
   status: 200,
   fields: [['cache-control', 'max-age=60']],
-  part: null,
   vary: [],
   keyParts: [],
   requestedAt: 1_000,

@@ -92,20 +92,16 @@ describe('the full response for a range', () => {
 
   it('is stored from a 206 with all bytes', () => {
     const decision = decideStorable(exchange('bytes=0-', 'bytes 0-8/9'), POLICY);
-    expect(decision).toMatchObject({ type: 'storable', variant: '', stored: { status: 200, part: null } });
+    expect(decision).toMatchObject({ type: 'storable', variant: '', stored: { status: 200 } });
     expect(JSON.stringify(decision)).not.toContain('content-range');
   });
 
-  it('has the lifetime that the route sets for it', () => {
-    const part = exchange('bytes=0-1', 'bytes 0-1/9', []);
-    const freshFor = (policy: object) => {
-      const decision = decideStorable(part, { ...DEFAULT_CACHE_POLICY, ...policy });
-      return decision.type === 'storable' ? decision.stored.freshUntilAt - 1_000 : decision.reason;
-    };
-    expect(freshFor({ defaultTtlSeconds: 60 })).toBe(60_000);
-    expect(freshFor({ statusTtlSeconds: { '200': 30 } })).toBe(30_000);
-    expect(freshFor({ statusTtlSeconds: { '200': 30, '206': 20 } })).toBe(20_000);
-    expect(freshFor({})).toBe('no-freshness');
+  it('is not stored from a part, which names what else would keep the file from the cache', () => {
+    const decide = (fields: Fields) =>
+      decideStorable(exchange('bytes=0-1', 'bytes 0-1/9', fields), DEFAULT_CACHE_POLICY);
+    expect([decide([HOUR]), decide([]), decide([['cache-control', 'private']])]).toEqual(
+      ['range', 'no-freshness', 'private'].map((reason) => ({ type: 'not-stored', reason })),
+    );
   });
 });
 

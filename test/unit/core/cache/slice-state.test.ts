@@ -1,4 +1,4 @@
-// What an isolate remembers about large files: running fills, a failing store, and how often it has stored parts.
+// What an isolate remembers about large files: running fills and a failing store.
 import { describe, expect, it } from 'vitest';
 import { UrlStates } from '../../../../core/cache/coalescing/url-state.ts';
 import { LargeFile } from '../../../../core/cache/slices/large-file.ts';
@@ -111,17 +111,3 @@ it.each([
 ])('leaves a download a share of %s subrequests', (limit, share) =>
   expect(new SliceState(limit).subrequestsMax).toBe(share),
 );
-
-it('stores a few parts of each file a minute, and as many again that are requested repeatedly', () => {
-  const urls = new UrlStates();
-  const admitted = (key: string, nowMs: number) =>
-    [...'abcdefgh'].filter((range) => urls.openFile(key, nowMs).admitPart(range, nowMs)).length;
-  expect([0, 1, 59_999].map((at) => admitted('/a', at))).toEqual([3, 3, 0]);
-  expect([admitted('/b', 0), admitted('/a', 60_000)]).toEqual([3, 6]);
-});
-
-it('remembers only the latest ranges as requested before', () => {
-  const file = new LargeFile(1_000);
-  for (let i = 0; i <= 32; i++) file.admitPart(`${i}`, 0);
-  expect(['0', '32'].map((range) => file.admitPart(range, 0))).toEqual([false, true]);
-});

@@ -43,7 +43,7 @@ const GET = { method: 'GET', fields: [], keyParts: [] };
 
 describe('a head', () => {
   it('describes the whole file, although a range brought it', () => {
-    expect(head).toMatchObject({ status: 200, part: null });
+    expect(head).toMatchObject({ status: 200 });
     expect(head.fields.filter(([name]) => name.startsWith('content-'))).toEqual([['content-length', '100']]);
   });
 

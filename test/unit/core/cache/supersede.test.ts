@@ -49,7 +49,15 @@ function effectOn(stored: StoredResponse, exchange: Exchange, isSibling = false,
 describe('decideSuperseding', () => {
   it.each<[string, Exchange['request'], number, Fields, string]>([
     ['a new version', GET, 200, FRESH, 'replaced'],
-    ['a part of a new version', RANGE, 206, [...FRESH, ['content-range', 'bytes 0-1/9']], 'replaced'],
+    // The background fill replaces the page, and a removal would refuse that fill.
+    ['a part of a new version', RANGE, 206, [...FRESH, ['content-range', 'bytes 0-1/9']], 'unaffected'],
+    [
+      'a part that only cookies keep from being stored',
+      { method: 'GET', fields: [...RANGE.fields, ...WITH_COOKIE.fields] },
+      206,
+      [...FRESH, ['content-range', 'bytes 0-1/9']],
+      'unaffected',
+    ],
     ['a version with another Vary', GET, 200, [...FRESH, ['vary', 'x']], 'replaced'],
     ['a cacheable redirect', GET, 301, FRESH, 'withdrawn'],
     ['a version without a TTL', GET, 200, [], 'withdrawn'],

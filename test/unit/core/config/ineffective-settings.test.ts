@@ -133,6 +133,11 @@ describe('a route', () => {
         { cache: { statusTtlSeconds: { 304: null } } },
       ],
       [
+        'ranges are served',
+        { cache: { enabled: true, statusTtlSeconds: { 206: 1 } } },
+        { cache: { statusTtlSeconds: { 206: null } } },
+      ],
+      [
         'not affect the cache',
         { ...keyed({}), response: { setHeaders: { 'Roundel-Cache-Tag': 'a' } } },
         { cache: null },

@@ -68,7 +68,6 @@ describe('PlatformCache', () => {
     fields: [['x-own', 'ü']],
     vary: [],
     keyParts: [],
-    part: null,
     requestedAt: 1,
     receivedAt: 2,
     dateAt: 2,

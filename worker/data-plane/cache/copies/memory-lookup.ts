@@ -48,7 +48,7 @@ export function keepCopyOfFill(
   const usableUntil = sentAt + copy.boundMs;
   edge.copyFreshness.recordFill(groupId, copy, usableUntil);
   // The shard wants to learn whether this response is read again (core/cache/admission/read-sample.ts).
-  if (row.isWatched || stored.part !== null || !allowsCopies(route.cache.consistency)) return;
+  if (row.isWatched || !allowsCopies(route.cache.consistency)) return;
   const expiresAt = lifetimeEndOf(ctx, stored);
   if (lengthOf(body) > INLINE_BODY_BYTES || expiresAt <= sentAt) {
     dropPredecessor(ctx, row.key, stored);
@@ -65,7 +65,7 @@ export function keepCopyOfFill(
   if (adjustForClockSkew(sent, copy.appliedT) === sent) storeInDatacenter(ctx, row.key, held, renewal);
 }
 
-/** For a response that leaves no copy, as after a 304 or a range: whoever has seen it must not get an older one next. */
+/** For a response that leaves no copy, as after a 304: whoever has seen it must not get an older one next. */
 function dropPredecessor(ctx: RequestContext, key: string, stored: StoredResponse): void {
   const { edge, snapshot, executionCtx } = ctx;
   if (edge.memory(snapshot.config.l1.bytesMax).hasPredecessor(key, stored, edge.now()))

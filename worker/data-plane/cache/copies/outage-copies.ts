@@ -55,7 +55,7 @@ function findMatch(ctx: RequestContext, { key, keyParts, isAlias, policy }: Keye
   const responses = copies.map(({ stored }) => stored);
   const request = { method, fields, keyParts, isAlias, fallback: ctx.currentFallbackPool() };
   const { decision, index } = decideReuse(request, responses, nowMs, policy);
-  const copy = index === null || decision.type === 'extend' ? undefined : copies[index];
+  const copy = index === null ? undefined : copies[index];
   if (copy === undefined) return null;
   const { stored, body } = copy;
   if (decision.type !== 'hit') return { stored, body, serves: 'after-validation' };

@@ -1,5 +1,5 @@
-// Background fill: a range request that misses causes the full response to be fetched into the cache. Unless the range
-// is short, it is fetched in parallel with the range. A client that seeks to the end of a video does not wait for
+// Background fill: a range request that misses causes the full response to be fetched into the cache, in parallel with
+// the range. A client that seeks to the end of a video does not wait for
 // everything before it. A lease (the shard's exclusive permission to store this key) ensures that only one edge does
 // it, as long as the shard is reachable. "bytes=0-" requests the full response itself and needs none of this.
 
@@ -11,41 +11,25 @@ import { holdMemory } from '../../../../runtime/hold-memory.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import { allowsExtraWork } from '../../health/extra-work.ts';
 import type { RequestContext } from '../../request/request-context.ts';
-import { type CacheForward, discardBodies, type Miss } from '../cache-result.ts';
+import { type CacheForward, discardStale, type Miss } from '../cache-result.ts';
 import { holdLease, releaseLease } from '../coalescing/lease.ts';
 import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { exchangeOf } from '../exchange.ts';
 import { toCacheResult } from '../shard/reply-to-result.ts';
 import { lookUp } from '../shard/send-lookup.ts';
 import { fetchForCache } from './refresh.ts';
-import type { BackgroundFill } from './store.ts';
 import { BYPASS } from './unleased-fetch.ts';
 
-/**
- * Ranges up to this length are stored before the full response is fetched: if the range is a prefix, only the remainder
- * is requested.
- */
-const STORED_FIRST_BYTES_MAX = 1_048_576;
-
-/**
- * Starts to fetch the full response, at once or after the range is stored. Returns null if there is nothing to fetch or
- * to report.
- */
-export function startBackgroundFill(
-  ctx: RequestContext,
-  cached: Miss,
-  origin: OriginResult,
-): BackgroundFill | null {
+/** Starts to fetch the full response. Returns the detail for Cache-Status, or null if there is nothing to report. */
+export function startBackgroundFill(ctx: RequestContext, cached: Miss, origin: OriginResult): string | null {
   const bypass = cached.type === 'bypass' && cached.fetch ? { ...BYPASS, outage: cached.outage } : null;
   if ((cached.type !== 'forward' && !bypass) || !isPartialRequest(ctx)) return null;
   const { key } = ctx.keyedUrl;
   const { route, edge, executionCtx } = ctx;
-  const { response } = origin;
   const decision = decideBackgroundFill(exchangeOf(ctx, origin), route.cache, route.cache.maxObjectBytes);
   if (decision.type === 'skip') {
     // With slices, the plan to store the response has the more exact reason.
-    const detail = route.cache.maxSlicedBytes > 0 ? null : decision.reason;
-    return detail === null ? null : { detail, onRangeDone: null };
+    return route.cache.maxSlicedBytes > 0 ? null : decision.reason;
   }
   // No visitor waits for it, so a later range may start it. It takes nothing from the budget, since it is the one fetch
   // that the cache needs.
@@ -57,17 +41,11 @@ export function startBackgroundFill(
   if (reservation === null) {
     edge.telemetry.recordNoMemory(executionCtx);
     end(false, edge.now());
-    return { detail: 'no-memory', onRangeDone: null };
+    return 'no-memory';
   }
-  const begin = () =>
-    holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), bypass, reservation)).then((isStored) =>
-      end(isStored, edge.now()),
-    );
-  if (!bypass && response.bodyBytes !== null && response.bodyBytes <= STORED_FIRST_BYTES_MAX) {
-    return { detail: 'whole-follows', onRangeDone: begin };
-  }
-  executionCtx.waitUntil(begin());
-  return { detail: 'whole-follows', onRangeDone: null };
+  const filled = holdMemory(reservation, () => fetchFullResponse(ctx.forCache(), bypass, reservation));
+  executionCtx.waitUntil(filled.then((isStored) => end(isStored, edge.now())));
+  return 'whole-follows';
 }
 
 async function fetchFullResponse(
@@ -83,7 +61,7 @@ async function fetchFullResponse(
   if (typeof miss === 'boolean') return miss;
   const leaseId = miss.type === 'forward' && miss.lease !== null ? fetchIdOf(miss.lease) : null;
   const cached = { ...miss, fetch: urls.beginFetch(key, sharingRequestOf(ctx), leaseId, now()) };
-  // It may complete a part that was read before the others arrived.
+  // It may revalidate a response that was read before the others arrived.
   if (!bypass) cached.fetch.servesUpTo = 0;
   const stopRenewing = holdLease(ctx, cached);
   return fetchForCache(ctx, cached, reservation).finally(stopRenewing);
@@ -101,7 +79,7 @@ async function acquireLease(ctx: RequestContext, key: string): Promise<CacheForw
   if (cached.type !== 'forward') return false;
   if (cached.lease === null) {
     // Another request is fetching it.
-    discardBodies(cached);
+    discardStale(cached);
     return false;
   }
   return cached;

@@ -15,8 +15,8 @@ import { lookUp } from '../shard/send-lookup.ts';
 /** The longest time that a client waits for a shard that is slow to remove the response. */
 const REMOVAL_WAIT_MS = 3_000;
 
-export function cachedOf({ revalidates, stale, part, sibling }: CacheForward): Cached | null {
-  const stored = revalidates ?? stale?.stored ?? part?.stored ?? sibling;
+export function cachedOf({ revalidates, stale, sibling }: CacheForward): Cached | null {
+  const stored = revalidates ?? stale?.stored ?? sibling;
   return stored ? { stored, isSibling: stored === sibling } : null;
 }
 

@@ -5,11 +5,9 @@
 
 import { lengthOf } from '../../../../core/cache/coalescing/segments.ts';
 import { WINDOW_BYTES } from '../../../../core/cache/coalescing/shared-body.ts';
-import { RANGES_APART } from '../../../../core/cache/coalescing/usable-fetches.ts';
 import { withFallback } from '../../../../core/cache/fallback.ts';
 import { HEAD_PART } from '../../../../core/cache/head-part.ts';
 import { keptForOutageUntil } from '../../../../core/cache/memory/copy-lifetime.ts';
-import { canServe } from '../../../../core/cache/serving/respond-from-stored.ts';
 import { withoutRange } from '../../../../core/cache/storing/range-fill.ts';
 import { decideStorable } from '../../../../core/cache/storing/storable.ts';
 import { allowsCopies } from '../../../../core/replication/client/read-level.ts';
@@ -25,7 +23,6 @@ import { exchangeOf } from '../exchange.ts';
 import { bufferOptionsFor, recordResponse } from './fill.ts';
 
 export const BYPASS = { type: 'bypass', forward: 'bypass', reason: 'shard-unavailable' } as const;
-const RANGES_APART_MS = 10_000;
 
 /** Strict purges wait for the bound that the shard knows, and it may not have learned of one above the default. */
 export function reuseMsOf({ snapshot }: RequestContext): number {
@@ -37,7 +34,7 @@ export function isUnleased(miss: Miss): boolean {
 }
 
 /** Returns null if the response can serve no other request. Its body stays in memory until `finish` resolves. */
-export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult, wholeFollows: boolean) {
+export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult) {
   const { fetch } = miss;
   if (!isUnleased(miss)) return null;
   const isBypass = miss.type === 'bypass';
@@ -53,13 +50,10 @@ export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginRes
   const stored = decision.type === 'storable' ? decision.stored : null;
   const isFresh = stored !== null && stored.freshUntilAt > receivedAt;
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
-  const isAsRequested = !stored?.part || (response.bodyBytes !== null && canServe(stored, ctx, receivedAt));
-  const isReusable = isFresh && fits && isAsRequested;
+  const isReusable = isFresh && fits;
   const refusal = decision.type === 'not-stored' ? decision.reason : 'not-reusable';
   recordResponse(ctx, exchange, isReusable ? null : refusal, null);
   if (!isReusable || fetch === undefined) return null;
-  if (stored.part !== null && !wholeFollows)
-    edge.urls.open(key, edge.now()).hold(RANGES_APART, RANGES_APART_MS, edge.now());
   return {
     keep: bufferOptionsFor(ctx, origin, {
       share: (body) => shareResponse(ctx, fetch, { stored, body, tags: [] }),

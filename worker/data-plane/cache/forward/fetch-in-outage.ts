@@ -21,7 +21,6 @@ const STALE: Omit<CacheForward, 'key'> = {
   lease: null,
   stale: null,
   hasFreshVariant: false,
-  part: null,
 };
 
 export async function fetchInOutage(

@@ -3,7 +3,6 @@
 
 import { fallbackOf } from '../../../../core/cache/fallback.ts';
 import { decideOnOriginFailure, type OriginFailure } from '../../../../core/cache/serving/origin-failure.ts';
-import { canServe } from '../../../../core/cache/serving/respond-from-stored.ts';
 import {
   fieldsToRevalidate,
   freshen,
@@ -66,8 +65,7 @@ async function applyNotModified(
   const { requestedAt, receivedAt, response } = origin;
   const update = { fields: response.fields, request: ctx, requestedAt, receivedAt };
   const freshened = freshen(stale.stored, update, ctx.route.cache);
-  const request = { method: ctx.request.method, fields: ctx.fields };
-  if (freshened.type !== 'freshened' || !canServe(freshened.stored, request, ctx.edge.now())) return null;
+  if (freshened.type !== 'freshened') return null;
   const { stored, keepMs, notStoredReason } = freshened;
   const body = await openStale(ctx, stale, { keepMs, reason: notStoredReason ?? cached.reason });
   const exchange = { ...update, keyParts: stored.keyParts, response: stored };

@@ -26,7 +26,7 @@ import type { Lookup } from '../../../shards/cache-client.ts';
 import { tryExtraWork } from '../../health/extra-work.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { SharedBodyReader } from '../../streaming/send-shared.ts';
-import { type CacheForward, type CacheHit, type CacheResult, discardBodies } from '../cache-result.ts';
+import { type CacheForward, type CacheHit, type CacheResult, discardStale } from '../cache-result.ts';
 import { holdsLease, releaseLease } from '../coalescing/lease.ts';
 import { sharingRequestOf } from '../coalescing/outcome.ts';
 import { lookUpInMemory } from '../copies/memory-lookup.ts';
@@ -84,7 +84,7 @@ async function runSteps(
       return BYPASS;
     }
     hasWaited ||= action.type !== 'look-up';
-    if (found !== null) discardBodies(found.result);
+    if (found !== null) discardStale(found.result);
     if (action.type === 'join') return conclude(joinFetch(ctx, action.fetch, action.response), 'shared');
     if (action.type === 'look-up') news = await query.send(action.terms);
     else news = (await pause(ctx, waiter, wait, remote, action.type)) ?? { type: 'poll' };
@@ -244,8 +244,8 @@ function isWorthWaitingFor(ctx: RequestContext, { reason, stale }: CacheForward)
     : reason !== 'request-min-fresh';
 }
 
-function staleUseOf(ctx: RequestContext, { stale, part, forward }: CacheForward, { failedPool }: Lookup) {
-  if (stale === null) return part === null ? 'none' : 'forbidden';
+function staleUseOf(ctx: RequestContext, { stale, forward }: CacheForward, { failedPool }: Lookup) {
+  if (stale === null) return 'none';
   const { edge, route } = ctx;
   const action = decideOnOriginFailure(stale.stored, ctx, { type: 'unreachable' }, edge.now(), route.cache);
   if (action !== 'serve-stale') return 'forbidden';

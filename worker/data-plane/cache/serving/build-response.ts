@@ -54,7 +54,7 @@ export function respondFromCache(ctx: RequestContext, hit: CacheHit, nowMs: numb
     return fromStored(ctx, hit, { ...status, detail: 'grace' }, null);
   }
   // Such headers are for this client alone, so they cannot be shared.
-  if (session !== null || !isPlainFullRequest(stored, { method, fields: ownFields })) {
+  if (session !== null || !isPlainFullRequest({ method, fields: ownFields })) {
     return fromStored(ctx, hit, status, null);
   }
   const headers = hitHeaders(stored, route, nowMs, status, () => {
@@ -181,7 +181,7 @@ function fromStored(
   const isBuffered = needsBuffer(reply.body, body);
   const memory = isBuffered ? edge.budget.reserve(bodyBytes) : null;
   // RFC 9110 §14.2: "A server MAY ignore the Range header field."
-  if (isBuffered && memory === null && stored.part === null) reply = replyFor(withoutRange(ownFields));
+  if (isBuffered && memory === null) reply = replyFor(withoutRange(ownFields));
   const confirmation = origin?.response.status === 304 ? origin.response.fields : null;
   const fields = withOwnCookies(reply.fields, confirmation, route.cache);
   const headers = headersOf(clientFields(ctx, fields, stored.receivedAt, cacheStatus, origin));
@@ -196,16 +196,16 @@ function fromStored(
 
 function forwardStatus(
   cached: Miss,
-  { response, ownStatus = response.status }: OriginResult,
+  { response }: OriginResult,
   { plan, backgroundFill, invalidation }: Stored & { readonly invalidation: Invalidation },
 ): CacheStatus {
   const isUnconfirmed = invalidation === 'not-confirmed';
-  const detail = isUnconfirmed ? 'invalidation-not-confirmed' : (backgroundFill?.detail ?? null);
+  const detail = isUnconfirmed ? 'invalidation-not-confirmed' : backgroundFill;
   const notStored = whyNotStored(cached, response, plan);
   return {
     type: 'forward',
     forward: cached.forward,
-    forwardStatus: ownStatus,
+    forwardStatus: response.status,
     stored: plan.type === 'fill' && notStored === null && isSureToFit(response),
     ...detailOf(cached.forward, detail ?? notStored ?? cached.reason),
   };

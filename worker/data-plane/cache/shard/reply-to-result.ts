@@ -29,7 +29,9 @@ export function toCacheResult(lookup: Lookup | ShardFailure, key: string): Cache
     discard(body);
     return { type: 'bypass', forward, reason };
   }
-  const forwarded = {
+  if (stored === null) discard(body);
+  const canRevalidate = decision.type === 'revalidate';
+  return {
     type: 'forward',
     key,
     forward,
@@ -40,12 +42,6 @@ export function toCacheResult(lookup: Lookup | ShardFailure, key: string): Cache
     ...(spareDiskBytes !== undefined && { spareDiskBytes }),
     hasFreshVariant,
     sibling: lookup.siblingMeta === undefined ? null : readStored(lookup.siblingMeta),
-  } as const;
-  if (decision.type === 'extend') {
-    const part = stored && { stored, body, bodyBytes, rest: decision.rest };
-    return { ...forwarded, stale: null, part };
-  }
-  const canRevalidate = decision.type === 'revalidate';
-  const stale = stored && { stored, body, bodyBytes, canRevalidate };
-  return { ...forwarded, stale, part: null };
+    stale: stored && { stored, body, bodyBytes, canRevalidate },
+  };
 }
