@@ -5,7 +5,7 @@ import {
   boundCacheAdvice,
   boundCacheStatus,
   cacheAdvice,
-  isFromPlatformCache,
+  platformCacheStatus,
   UNCACHED,
 } from '../../core/http/origins/platform-cache.ts';
 import { FailedByPlatform, platformFailure } from '../../core/http/origins/platform-failure.ts';
@@ -20,6 +20,7 @@ export interface FetchedCheck {
   readonly method: string;
   readonly headers: ReadonlyMap<string, string>;
   readonly signal: AbortSignal;
+  readonly isOnCloudflare: boolean;
 }
 
 /** The response came from a cache, so it says nothing about the backend. */
@@ -47,8 +48,9 @@ export async function fetchCheck(check: FetchedCheck): Promise<ProbeResponse> {
   const head = { status, field: (name: string) => fields.get(name) };
   const failure = platformFailure(head, body, hostnameOf(base));
   if (failure !== null) throw new FailedByPlatform(failure);
-  const cacheStatus = fields.get('cf-cache-status');
-  if (isFromPlatformCache(cacheStatus)) throw new ServedByCache(cacheAdvice(cacheStatus, hostnameOf(base)));
+  const path = { isSelfHosted: !check.isOnCloudflare, hasBinding: false };
+  const cacheStatus = platformCacheStatus([...fields], path);
+  if (cacheStatus !== null) throw new ServedByCache(cacheAdvice(cacheStatus, hostnameOf(base)));
   return { status, fields, body };
 }
 

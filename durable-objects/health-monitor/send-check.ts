@@ -30,7 +30,6 @@ export interface CheckToSend extends FetchedCheck {
   readonly wantsBody: boolean;
   /** What this check learns is used by the next one. */
   readonly transportHistory: TransportLimits;
-  readonly isOnCloudflare: boolean;
 }
 
 export function sendCheck(check: CheckToSend): Promise<ProbeResponse> {

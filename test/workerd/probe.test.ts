@@ -93,7 +93,7 @@ describe('a probe', () => {
       'cached.example': () => new Response('up', { headers: { 'cf-cache-status': 'HIT' } }),
     });
     const outcome = async (name: string, more: object = {}) =>
-      probe({ url: `http://${name}.example` }, check(more));
+      probe({ url: `http://${name}.example`, isOnCloudflare: true }, check(more));
     const any = { expect: { status: ['200-599'] } };
     expect(await outcome('down', any)).toMatchObject({
       ok: false,
@@ -104,6 +104,12 @@ describe('a probe', () => {
     expect(await outcome('own', any)).toMatchObject({ ok: true, status: 521 });
     expect(await outcome('cached')).toMatchObject({ ok: false, unknownBecause: 'cache' });
     expect(requests.map(({ cache }) => cache)).toEqual(Array(4).fill('no-store'));
+  });
+
+  it('counts a response with a relayed CF-Cache-Status when self-hosted', async () => {
+    scriptOrigins({ 'a.example': () => new Response('up', { headers: { 'cf-cache-status': 'HIT' } }) });
+    const result = await probe({ url: 'http://a.example', isOnCloudflare: false }, check());
+    expect(result).toMatchObject({ ok: true, status: 200 });
   });
 
   const viaSocket = async (pieces: string[], more: Partial<SocketProbe> = {}) => {

@@ -33,6 +33,19 @@ export function isFromPlatformCache(cacheStatus: string | undefined): cacheStatu
   return cacheStatus !== undefined && FROM_CACHE.has(cacheStatus);
 }
 
+/**
+ * The CF-Cache-Status of a response that Cloudflare's cache has sent in place of the backend, otherwise null. A self-hosted
+ * edge reaches no such cache except through a binding. Its backends only relay the header, as from their own storage.
+ */
+export function platformCacheStatus(
+  fields: Fields,
+  path: { readonly isSelfHosted: boolean; readonly hasBinding: boolean },
+): string | null {
+  if (path.isSelfHosted && !path.hasBinding) return null;
+  const cacheStatus = fieldValue(fields, 'cf-cache-status');
+  return isFromPlatformCache(cacheStatus) ? cacheStatus : null;
+}
+
 /** Returns a message that explains to the operator what happened and what to do. */
 export function cacheAdvice(cacheStatus: string, host: string): string {
   return `Cloudflare served ${host} from its own cache (CF-Cache-Status: ${cacheStatus}): add a cache rule "Bypass cache" for that name in its zone`;

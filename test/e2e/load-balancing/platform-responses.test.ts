@@ -33,9 +33,8 @@ function configFor(origins: readonly RunningOrigin[], hostname = 'localhost'): C
       two: { ...both, outlier: { maxEjectedRatio: 0 } },
       own: both,
       fresh: { backends: [one], retry: once },
-      cached: { backends: [one], retry: once },
     },
-    routes: ['one', 'two', 'own', 'fresh', 'cached'].map((pool) => ({
+    routes: ['one', 'two', 'own', 'fresh'].map((pool) => ({
       id: pool,
       match: { hosts: [`${pool}.test`] },
       pool,
@@ -131,37 +130,4 @@ it.each([
   expect([response.status, response.body.toString()]).toEqual([status, text]);
   expect(origin(0).ledger.entries({ on: '* /own' })).toHaveLength(1);
   expect(origin(1).ledger.entries()).toEqual([]);
-});
-
-it("if Cloudflare's cache responds unexpectedly, the edge bypasses it and stores the origin's response", async () => {
-  const [kept, fresh] = ['200\nCF-Cache-Status: HIT\n\nold', '200\nCache-Control: max-age=600\n\nnew'];
-  origin(0).script({ times: 1, answer: kept }, { answer: fresh });
-  for (let i = 0; i < 2; i++)
-    expect((await send('cached', { path: '/file.js' })).body.toString()).toBe('new');
-  const entries = origin(0).ledger.entries();
-  const bypassesCache = entries.map(({ fields }) => fields.some(([name]) => name.toLowerCase() === 'pragma'));
-  expect(bypassesCache).toEqual([false, true]);
-});
-
-it("a response that still comes from Cloudflare's cache is passed on but not stored, and an event names a remedy", async () => {
-  origin(0).script({ answer: '200\nCache-Control: max-age=600\nCF-Cache-Status: HIT\n\nold' });
-  for (let i = 1; i <= 2; i++) {
-    const { body, headers } = await send('one', { path: '/cached' });
-    expect([body.toString(), headers['cache-status']]).toEqual([
-      'old',
-      expect.stringMatching(/platform-cache/),
-    ]);
-    // The first request has a second attempt, which might have bypassed the cache.
-    expect(origin(0).ledger.entries()).toHaveLength(i + 1);
-  }
-  const event = await waitUntil(async () => {
-    const { events } = (await (await product.admin('/v1/events')).json()) as {
-      events: { type: string; subject: string; detail: { detail: string } }[];
-    };
-    return events.find(({ type }) => type === 'answered-by-platform-cache');
-  });
-  expect(event).toMatchObject({
-    subject: 'one/a',
-    detail: { detail: expect.stringContaining('Bypass cache') },
-  });
 });

@@ -8,7 +8,7 @@ import { hasDirective, parseCacheControl } from '../../../core/http/caching/cach
 import { type Fields, fieldValue } from '../../../core/http/fields.ts';
 import { fieldsToOrigin } from '../../../core/http/forwarding/forward-fields.ts';
 import { isHtml } from '../../../core/http/is-html.ts';
-import { isFromPlatformCache, mayBeStaticAsset } from '../../../core/http/origins/platform-cache.ts';
+import { mayBeStaticAsset } from '../../../core/http/origins/platform-cache.ts';
 import { newTransportLimits, openMsOf } from '../../../core/http/origins/transport.ts';
 import { cacheEvidence, serviceHeadersOf } from '../../../core/site-rules/forward-auth.ts';
 import { fillTemplate, type TemplateValues } from '../../../core/site-rules/header-templates.ts';
@@ -20,6 +20,7 @@ import { within } from '../../../runtime/waiting.ts';
 import { failureOf } from '../../data-plane/origin/attempt.ts';
 import { hostFor, originTarget } from '../../data-plane/origin/origin-target.ts';
 import { ownRequest } from '../../data-plane/origin/own-request.ts';
+import { platformCacheHit } from '../../data-plane/origin/platform-cache-hit.ts';
 import { sendToOrigin } from '../../data-plane/origin/send-to-origin.ts';
 import { directClientIp } from '../../data-plane/request/client-address.ts';
 import { fieldsOf } from '../../data-plane/request/headers.ts';
@@ -231,7 +232,7 @@ async function get(
     discard(response.body);
     const hit =
       backend.binding !== null && mayBeStaticAsset(response.fields) ? 'or-static-asset' : 'answered';
-    const isCached = isFromPlatformCache(fieldValue(response.fields, 'cf-cache-status'));
+    const isCached = platformCacheHit(backend, response) !== null;
     return {
       accept,
       status: response.status,

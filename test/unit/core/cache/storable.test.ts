@@ -129,12 +129,20 @@ describe('decideStorable', () => {
         ],
       },
     ],
-    ['platform-cache', { response: [HOUR, ['cf-cache-status', 'HIT']] }],
   ])('refuses with the reason "%s": %j', (reason, given) => {
     const response = given.response ?? [HOUR];
     expect(decide({ ...given, response }, { requestDirectives: true })).toEqual({
       type: 'not-stored',
       reason,
+    });
+  });
+
+  it("refuses a hit only if Cloudflare's cache has sent it in place of the backend", () => {
+    const hit = exchange({ response: [HOUR, ['cf-cache-status', 'HIT']] });
+    expect(decideStorable(hit, DEFAULT_CACHE_POLICY).type).toBe('storable');
+    expect(decideStorable({ ...hit, isFromPlatformCache: true }, DEFAULT_CACHE_POLICY)).toEqual({
+      type: 'not-stored',
+      reason: 'platform-cache',
     });
   });
 

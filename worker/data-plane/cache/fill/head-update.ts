@@ -8,6 +8,7 @@ import { evaluateHeadResponse } from '../../../../core/cache/storing/head-update
 import { discard } from '../../../../runtime/discard.ts';
 import { evictInAllProcesses } from '../../../processes/peer-purge.ts';
 import type { OriginResult } from '../../attempts/make-attempt.ts';
+import { platformCacheHit } from '../../origin/platform-cache-hit.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import { bufferStored } from '../../streaming/buffer-stored.ts';
 import type { CacheResult } from '../cache-result.ts';
@@ -25,7 +26,8 @@ export function updateByHead(
   if (fallbackOf(stored) !== null || ctx.fallbackNameOf(origin.pool) !== null) return undefined;
   const { response, requestedAt, receivedAt } = origin;
   const { status, fields } = response;
-  const head = { status, fields, requestedAt, receivedAt, request: ctx };
+  const isFromPlatformCache = platformCacheHit(origin.backend, response) !== null;
+  const head = { status, fields, isFromPlatformCache, requestedAt, receivedAt, request: ctx };
   const update = evaluateHeadResponse(stored, bodyBytes, head, ctx.route.cache);
   if (update.type === 'unrelated') return undefined;
   // A response that is stale already needs no purge.

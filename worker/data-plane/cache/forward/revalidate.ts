@@ -15,6 +15,7 @@ import { fetchOrigin, type OriginOutcome } from '../../attempts/fetch-origin.ts'
 import type { OriginResult } from '../../attempts/make-attempt.ts';
 import { recordRevalidation } from '../../diagnostics/diagnose-request.ts';
 import { cancelBody } from '../../origin/first-bytes.ts';
+import { platformCacheHit } from '../../origin/platform-cache-hit.ts';
 import { type EdgeError, isOperatorOnly } from '../../request/edge-error.ts';
 import { type RequestContext, withoutConditions } from '../../request/request-context.ts';
 import type { CacheForward, StaleEntry } from '../cache-result.ts';
@@ -63,7 +64,8 @@ async function applyNotModified(
   origin: OriginResult,
 ): Promise<FromStale | null> {
   const { requestedAt, receivedAt, response } = origin;
-  const update = { fields: response.fields, request: ctx, requestedAt, receivedAt };
+  const isFromPlatformCache = platformCacheHit(origin.backend, response) !== null;
+  const update = { fields: response.fields, isFromPlatformCache, request: ctx, requestedAt, receivedAt };
   const freshened = freshen(stale.stored, update, ctx.route.cache);
   if (freshened.type !== 'freshened') return null;
   const { stored, keepMs, notStoredReason } = freshened;
