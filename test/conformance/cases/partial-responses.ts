@@ -117,6 +117,13 @@ export const PARTS: readonly ConformanceCase[] = [
       servedFromRange('bytes=-3', 7, 9),
     ],
   },
+  {
+    id: 'part-not-requested',
+    section: 'RFC 9111 §3',
+    kind: 'chosen',
+    title: 'a 206 to a request without Range is not stored, even with every byte',
+    steps: [{ origin: part(0, 9, TAG) }, PLAIN],
+  },
   contradicts('too-short', 'fewer bytes than its Content-Range states', ['content-range', 'bytes 0-10/11']),
   contradicts('too-long', 'more bytes than its Content-Range states', ['content-range', 'bytes 0-8/9']),
   contradicts(

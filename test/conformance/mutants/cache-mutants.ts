@@ -236,7 +236,7 @@ export const CACHE_MUTANTS: readonly CacheMutant[] = [
   ),
   mutant(
     'a 206 to a request without Range is stored',
-    'status-206-not-stored',
+    'part-not-requested',
     `${C}storing/storable.ts`,
     'status === 206 || status === 304',
     'status === 304',

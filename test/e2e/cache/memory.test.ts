@@ -400,7 +400,7 @@ describe('a paused client', () => {
   it('requests the same range again if its response is a 206', async () => {
     const bytes = 25 * MIB;
     const range = `bytes=0-${bytes - 1}`;
-    const headers = { ...FRESH, etag: '"1"', 'content-range': `bytes 0-${bytes - 1}/${64 * MIB}` };
+    const headers = { ...FRESH, etag: '"1"', 'content-range': `bytes 0-${bytes - 1}/${bytes}` };
     const ranges = new Set<string | undefined>();
     const again: RequestListener = (request, response) => {
       ranges.add(request.headers.range);

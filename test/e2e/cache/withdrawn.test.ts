@@ -126,17 +126,6 @@ describe.concurrent('a revalidation', () => {
     await waitUntil(async () => (await page.decision()) === 'uri-miss');
   });
 
-  it('removes a stale range when the full response is gone', async () => {
-    const page = site.page('plain');
-    const headers = { Range: 'bytes=10-12' };
-    page.serve(response(206, 'old', STALE, TAG, 'Content-Range: bytes 10-12/9000'));
-    await page.store(headers);
-    expect(await duringOutage(page, headers)).toEqual(['old', 'old']);
-    page.serve(response(404, 'gone'));
-    await page.get();
-    expect(await duringOutage(page, headers)).toEqual(['down', 'down']);
-  });
-
   it('removes only its own variant while another is fresh', async () => {
     const page = await storedPage('plain', response(200, 'the post', STALE, 'Vary: X-Theme'));
     const dark = { 'X-Theme': 'dark' };

@@ -34,7 +34,7 @@ export function isUnleased(miss: Miss): boolean {
 }
 
 /** Returns null if the response can serve no other request. Its body stays in memory until `finish` resolves. */
-export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult) {
+export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginResult, wholeFollows: boolean) {
   const { fetch } = miss;
   if (!isUnleased(miss)) return null;
   const isBypass = miss.type === 'bypass';
@@ -52,7 +52,8 @@ export function shareUnleased(ctx: RequestContext, miss: Miss, origin: OriginRes
   const fits = isHead || (response.bodyBytes ?? 0) <= route.cache.maxObjectBytes;
   const isReusable = isFresh && fits;
   const refusal = decision.type === 'not-stored' ? decision.reason : 'not-reusable';
-  recordResponse(ctx, exchange, isReusable ? null : refusal, null);
+  // A range serves no other request, but those for other ranges go on to wait for the full response.
+  recordResponse(ctx, exchange, isReusable || wholeFollows ? null : refusal, null);
   if (!isReusable || fetch === undefined) return null;
   return {
     keep: bufferOptionsFor(ctx, origin, {
