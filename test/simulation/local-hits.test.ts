@@ -18,7 +18,7 @@ import { bundleWorld, EXPIRY_MUTANT, VARIANT_MUTANT } from './purges/edge-mutant
 const [HOME, FAR, NEIGHBOR] = [0, 1, 2];
 const CENTERS = [0, 8, 8];
 
-const route = { id: 'site', pool: 'web', cache: { enabled: true } };
+const route = { id: 'site', pool: 'web', cache: { enabled: true, requestDirectives: true } };
 const SITE = {
   pools: { web: { backends: [{ id: 'a', url: 'http://origin.test' }] } },
   routes: [{ ...route, id: 'staff', match: { paths: ['/staff'] }, allow: ['2001:db8::/32'] }, route],
