@@ -30,7 +30,7 @@ export function configWith(maxSlicedBytes: number, draining = ''): ConfigDocumen
     id,
     match: { hosts: [`${id}.test`] },
     pool,
-    cache: { ...cache, maxSlicedBytes },
+    cache: { ...cache, maxSlicedBytes, requestDirectives: true },
   });
   return {
     pools: {
