@@ -128,7 +128,8 @@ describe('cached responses', () => {
     const { view } = await statusOf(0, primary);
     const [backup = 1] = await backupsOf(0);
     const query = { key, method: 'GET', fields: [['cache-control', 'no-cache']] as Fields, keyParts: [] };
-    const request = { ...query, policy: DEFAULT_CACHE_POLICY, level: 'any', wantLease: true } as const;
+    const policy = { ...DEFAULT_CACHE_POLICY, requestDirectives: true };
+    const request = { ...query, policy, level: 'any', wantLease: true } as const;
     setFault(replicaId(0, primary), { type: 'unreachable' }, { methods: ['deliver'] });
     const header = { ...HEADER, suspects: view };
     expect(await replicaRpc(0, backup).lookup({ to: address(0, backup), header, ...request })).toMatchObject({

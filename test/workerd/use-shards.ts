@@ -211,7 +211,7 @@ export async function lookUp(
     method,
     fields,
     keyParts: [],
-    policy: DEFAULT_CACHE_POLICY,
+    policy: { ...DEFAULT_CACHE_POLICY, requestDirectives: true },
     readOptions: { level, bookmark: {} },
     wantLease,
     crawlThreshold,

@@ -223,7 +223,7 @@ export const STORING: readonly ConformanceCase[] = [
     section: 'RFC 9111 §7.3',
     kind: 'chosen',
     title: 'a response with a cookie and without a lifetime is not reused',
-    steps: [stored(['etag', '"a"'], ['set-cookie', 'a=1']), FETCHED],
+    steps: [stored(['last-modified', -8_640_000], ['set-cookie', 'a=1']), FETCHED],
   },
   {
     id: 'post-not-stored',

@@ -24,7 +24,12 @@ beforeAll(async () => {
         outlier: { maxEjectedRatio: 0 },
         fallbackPool: 'spare',
       };
-      const cache = { enabled: true, defaultTtlSeconds: 600, maxObjectBytes: 10_000 };
+      const cache = {
+        enabled: true,
+        defaultTtlSeconds: 600,
+        maxObjectBytes: 10_000,
+        requestDirectives: true,
+      };
       return {
         pools: { web, spare: { backends: [{ id: 'b', url: spare.url }] } },
         routes: [{ id: 'all', pool: 'web', cache }],

@@ -50,7 +50,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
           id: 'proxied',
           match: { paths: ['/sites/*'] },
           pool: 'web',
-          cache: { enabled: true },
+          cache: { enabled: true, requestDirectives: true },
           request: { trustedProxies: ['127.0.0.0/8'] },
         },
         {

@@ -19,7 +19,7 @@ const HTTPS = { 'x-forwarded-proto': 'https' };
 // The emulation of Cloudflare's network is a Node server, which does not know the method BAN.
 const BAN = defaultWorld === 'plain' ? 'BAN' : 'PURGE';
 
-const OPEN = { enabled: true, purgeAllow: ['198.51.100.0/24'] };
+const OPEN = { enabled: true, requestDirectives: true, purgeAllow: ['198.51.100.0/24'] };
 const on = (host: string, id: string, cache: object, match = {}) => ({
   id,
   match: { hosts: [host], ...match },
