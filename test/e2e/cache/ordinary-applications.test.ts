@@ -50,7 +50,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
           id: 'proxied',
           match: { paths: ['/sites/*'] },
           pool: 'web',
-          cache: { enabled: true, requestDirectives: true },
+          cache: { enabled: true },
           request: { trustedProxies: ['127.0.0.0/8'] },
         },
         {
@@ -69,7 +69,7 @@ describe.each<World>(['plain', 'cloudflare'])('in the world "%s"', (world) => {
           cache: { enabled: true, defaultTtlSeconds: 3600, maxObjectBytes: 400_000 },
         },
         { id: 'members', match: { paths: ['/members/*'] }, pool: 'pinned', cache: { enabled: true } },
-        { id: 'rest', pool: 'web', cache: { enabled: true } },
+        { id: 'rest', pool: 'web', cache: { enabled: true, requestDirectives: true } },
       ],
       shards: { count: 1, replicas: 1, regions: ['weur'] },
     };
