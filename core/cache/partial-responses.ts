@@ -10,7 +10,7 @@ import {
   requestedRanges,
 } from '../http/caching/ranges.ts';
 import { type Fields, fieldLines, fieldValue } from '../http/fields.ts';
-import type { ReceivedResponse } from './storing/storable.ts';
+import type { ReceivedResponse } from './stored-response.ts';
 
 /** In a 206 these describe the range, and not the file. */
 export const PART_FIELDS: readonly string[] = ['content-range', 'content-length'];

@@ -10,7 +10,7 @@ const CONFIG: ConfigDocument = {
   pools: { web: { backends: [{ id: 'a', url: 'http://origin.test', binding: 'ORIGIN' }] } },
   routes: [
     { id: 'files', match: { paths: ['/files/*'] }, pool: 'web', cache: SLICED },
-    { id: 'pages', pool: 'web', cache: { enabled: true, requestDirectives: true } },
+    { id: 'pages', pool: 'web', cache: { enabled: true, heuristics: true, requestDirectives: true } },
   ],
 };
 

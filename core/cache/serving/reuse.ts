@@ -115,8 +115,9 @@ function decideFreshness(
 ): Reuse {
   const ageSeconds = ageSecondsOf(selected, nowMs);
   const ttlSeconds = Math.floor((selected.freshUntilAt - nowMs) / 1000);
+  // A response without a TTL may be shared only within its stale window. A 304 would give it to every later client.
   const validate = (forward: 'stale' | 'request', reason: string): Reuse =>
-    hasValidator(selected.fields, nowMs)
+    hasTtl(selected) && hasValidator(selected.fields, nowMs)
       ? { decision: { type: 'revalidate', forward, reason, ttlSeconds }, index }
       : { decision: { type: 'miss', forward, reason }, index };
 

@@ -8,12 +8,12 @@ import { type Fields, fieldValue } from '../../http/fields.ts';
 import { fallbackOf } from '../fallback.ts';
 import { PART_FIELDS, partOf, withAcceptRanges } from '../partial-responses.ts';
 import type { CachePolicy } from '../policy.ts';
-import type { SlicedBody, StoredResponse } from '../stored-response.ts';
+import type { ReceivedResponse, SlicedBody, StoredResponse } from '../stored-response.ts';
 import { entityTagOf } from '../validators.ts';
 import { ACCEPT_ENCODING, fieldsToSelect } from '../variants.ts';
 import { withoutRange } from './range-fill.ts';
 import { isIdentityRefusal } from './revalidation.ts';
-import { decideStorable, type Exchange, type ReceivedResponse, type Storable } from './storable.ts';
+import { decideStorable, type Exchange, type Storable } from './storable.ts';
 import { forbidsSharing, isAboutResource } from './supersede.ts';
 
 /** Part of the stored format: a slice's name does not state its offset. */

@@ -28,6 +28,10 @@ function answer({ url = '', headers }: IncomingMessage, response: ServerResponse
     response.on('close', () => clearInterval(beat));
     return;
   }
+  if (headers.range) {
+    response.writeHead(206, { 'Content-Range': 'bytes 0-3/99', 'Last-Modified': MODIFIED }).end('page');
+    return;
+  }
   const isCurrent = headers['if-none-match'] === '"1"';
   response.writeHead(isCurrent ? 304 : 200, { ETag: '"1"', 'Last-Modified': MODIFIED });
   response.end(`page of ${headers['x-email']}`);
@@ -85,6 +89,19 @@ describe("Alice's page", () => {
     expect((await view('bob', { 'if-none-match': '"1"' })).status).toBe(304);
   });
 
+  it.each(['max-age=0, stale-if-error=600', 'stale-if-error=600'])(
+    'with Cache-Control "%s" is stored, and does not reach Bob while the origin works',
+    async (control) => {
+      const { view } = newPage('first', control);
+      await view('alice');
+      const { body, headers } = await view('bob');
+      expect([`${body}`, headers['cache-status']]).toEqual([
+        'page of bob',
+        expect.stringContaining('fwd=stale'),
+      ]);
+    },
+  );
+
   it.each<[keyof typeof CACHES, string]>([
     ['first', 'max-age=600'],
     ['starter', ''],
@@ -96,13 +113,16 @@ describe("Alice's page", () => {
   });
 });
 
-it('explains which setting caches the files of a static file server', async () => {
-  const { url, view } = newPage('first', '');
-  await view('alice');
-  await expect
-    .poll(async () => JSON.stringify(await product.api.explain({ url })))
-    .toContain('cache.heuristics');
-});
+it.each([{}, { range: 'bytes=0-3' }])(
+  'after a request with %j, explains which setting caches a static file',
+  async (headers) => {
+    const { url, view } = newPage('first', '');
+    await view('alice', headers);
+    await expect
+      .poll(async () => JSON.stringify(await product.api.explain({ url })))
+      .toContain('cache.heuristics');
+  },
+);
 
 it.each<[keyof typeof CACHES, RegExp]>([
   ['first', /; hit/],

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Product, startProduct } from '../../support/product/product.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const HEADERS = 'Cache-Control: public, max-age=0, stale-if-error=600\nETag: "1"';
+const HEADERS = 'Cache-Control: public, max-age=30, stale-if-error=600\nAge: 40\nETag: "1"';
 
 let product: Product;
 beforeAll(async () => {

@@ -93,7 +93,7 @@ const SCENARIOS: Scenario[] = [
     'another page': fast('full'),
     'a private page': fast('full', { 'cache-control': 'private', vary: 'Accept' }),
     'a page without a TTL': { ...fast('full'), headers: {} },
-    'a page that is stored for revalidation': fast('full', { 'cache-control': 'public, max-age=0' }),
+    'a page with a TTL of zero': fast('full', { 'cache-control': 'public, max-age=0' }),
     'a page with Vary: Cookie': fast('full', { vary: 'Cookie' }),
     'a redirect': { ...fast('moved'), status: 302, headers: { location: '/de' } },
   }).map(([kind, reply]) => ({
@@ -136,6 +136,12 @@ const SCENARIOS: Scenario[] = [
     origin: () => page(SLOW_MS),
     visits: crowd(20, tracked),
     limits: { fetches: 1, waitMs: SLOW_MS + HANDOVER_MS },
+  },
+  {
+    name: "a crowd gets the stale copy of a slow page during a stranger's fetch",
+    origin: () => page(SLOW_MS, BRIEF),
+    visits: [one(anonymous, -36_000), one(anonymous, 0, { isIgnored: true }), ...crowd(20, scripted, 250)],
+    limits: { fetches: 1, waitMs: PATIENCE_MS },
   },
   {
     name: 'private pages do not queue',

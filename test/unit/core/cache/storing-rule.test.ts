@@ -50,6 +50,19 @@ it.each<[Record<string, string>, Settings, string]>([
   expect(decision.type === 'storable' ? 'stored' : decision.reason).toBe(expected);
 });
 
+it.each([
+  ['max-age=1, stale-if-error=60', 'revalidate'],
+  ['max-age=0, stale-if-error=60', 'miss'],
+  ['stale-while-revalidate=1', 'miss'],
+])('a stale response with "%s" is kept for errors, and the decision is %s', (value, type) => {
+  const decision = decide(control(value), {});
+  const stored = decision.type === 'storable' ? [decision.stored] : [];
+  expect(decideReuse(GET, stored, NOW + 1_000, DEFAULT_CACHE_POLICY)).toMatchObject({
+    decision: { type },
+    index: 0,
+  });
+});
+
 describe('a response that was stored under other rules', () => {
   function storedUnder(settings: Settings, headers: Record<string, string> = {}): StoredResponse {
     const decision = decide(headers, settings);
