@@ -69,12 +69,11 @@ it.each([
   expect(body).toBe(expected);
 });
 
-it('does not describe the first visitor in a copy of what the shard has stored', async () => {
+it('does not describe the first visitor to the shard', async () => {
   const write = vi.spyOn(edgeOf(env).shards.cache, 'write');
-  const { key } = await copyOf('visited', { 'user-agent': 'Telltale' });
-  expect(JSON.stringify(write.mock.calls)).toContain('Telltale');
-  await edgeOf(env).platformCache.drop(key);
-  expect(JSON.stringify(await copyOf('visited'))).not.toContain('Telltale');
+  await copyOf('visited', { 'user-agent': 'Telltale' });
+  const written = JSON.stringify(write.mock.calls);
+  expect([written.includes('/visited'), written.includes('Telltale')]).toEqual([true, false]);
 });
 
 it.each([

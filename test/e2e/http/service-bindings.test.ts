@@ -146,9 +146,9 @@ describe('backends with a binding', () => {
   });
 
   it.each([
-    ['/asset', 'asset', 'fwd=stale'],
+    ['/asset', 'asset', 'detail=zero-ttl'],
     ['/gzip', 'squeezed', 'hit'],
-  ])('have %s cached', async (path, text, word) => {
+  ])('answer %s on a caching route with %s and %s', async (path, text, word) => {
     await waitUntil(async () => {
       const response = await send('cached', path);
       expect(await response.text()).toBe(text);

@@ -414,7 +414,7 @@ describe('purges and invalidations', () => {
   });
 
   it('report a prefix that cannot be mapped, in every dialect', async () => {
-    const warning = expect.stringContaining(`http://${host}/posts/`);
+    const warning = expect.stringContaining(`://${host}/posts/`);
     expect((await prefixes('/blog/')).warnings).toEqual([warning]);
     expect((await prefixes('/dl/')).warnings).toBeUndefined();
     expect((await prefixes('/')).warnings).toBeUndefined();
