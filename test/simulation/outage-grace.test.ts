@@ -209,7 +209,7 @@ describe('while the origin is down too, an expired page', () => {
 
   it('is served from before the outage, but not after the grace or to a client that refuses it', async () => {
     const page = later('max-age=5');
-    await check(SITE, faults, [
+    await check(siteOf({ ...GRACE, requestDirectives: true }), faults, [
       [0, EDGE, page],
       [40, EDGE, page, 'v0'],
       [41, EDGE, { ...page, headers: { 'cache-control': 'no-cache' } }, 'error'],
