@@ -263,7 +263,10 @@ export const FORWARDING: readonly Feature[] = [
     'outages',
     oneOf(0.1, cache, {}, ...[0, 60, 3_600, 3_600].map((staleIfErrorSeconds) => ({ staleIfErrorSeconds }))),
   ),
-  of('outages', oneOf(0.3, cache, {}, {}, { requestDirectives: false })),
+  of(
+    'outages',
+    oneOf(0.3, cache, ...[true, true, false].map((requestDirectives) => ({ requestDirectives }))),
+  ),
   oneOf(0.2, cache, { setCookie: 'strip' }, { setCookie: 'bypass' }),
   oneOf(0.3, cache, { consistency: 'linearizable' }, { consistency: 'session' }),
   oneOf(0.4, key, { query: 'none' }, { query: { exclude: ['utm_*'] } }),

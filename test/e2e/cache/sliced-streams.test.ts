@@ -323,7 +323,7 @@ describe('a file with an extension that Cloudflare caches', () => {
   it.each(['sliced.test', 'uncached.test'])(
     'gets its ranges and conditions to the origin on %s',
     async (host) => {
-      const file = origin.add(SMALL, { 'cache-control': 'no-cache' });
+      const file = origin.add(SMALL, { 'cache-control': 'max-age=30', age: '40' });
       await read(file, [0, SMALL - 1], { host });
       await product.settled(file.path);
       expect((await get(file, { 'if-none-match': '"1"' }, { host })).status).toBe(304);
