@@ -1,6 +1,7 @@
 // Which keys and prefixes a purge of URLs or prefixes selects.
 import { expect, it } from 'vitest';
 import { parseConfig } from '../../../core/config/validate/parse-config.ts';
+import { countPages } from '../../../core/control-plane/purging/purge-selection.ts';
 import { httpEntryKey } from '../../../core/sharding/entry-key.ts';
 import { purgeSchema, selectionOf } from '../../../worker/purge/purge-options.ts';
 
@@ -37,4 +38,8 @@ it('follows a rewrite that only the other scheme has', () => {
 it('counts a URL once against the limit', () => {
   const urls = Array.from({ length: 1_000 }, (_, i) => `https://a.test/${i}`);
   expect(select({ urls }).keys).toHaveLength(2_000);
+});
+
+it('counts a URL once for both of its schemes', () => {
+  expect(countPages(['http://a.test/', 'https://a.test/', 'https://a.test/?to=http://a.test/'])).toBe(2);
 });

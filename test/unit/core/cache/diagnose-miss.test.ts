@@ -155,3 +155,33 @@ it('shows a cookie in the key, or an ignored one, only if there is no other to b
     header: 'set-cookie: AWSALB=…',
   });
 });
+
+it.each<[number, Record<string, string>, string | undefined]>([
+  [200, {}, 'no-freshness'],
+  [206, { 'content-range': 'bytes 0-1/9' }, 'no-freshness'],
+  [302, {}, 'status'],
+  [302, { 'cache-control': 'max-age=0' }, 'zero-ttl'],
+  [200, { 'cache-control': 'stale-if-error=60' }, 'no-freshness'],
+  [200, { 'cache-control': 'max-age=0, stale-if-error=60' }, 'zero-ttl'],
+  [200, { 'cache-control': 'max-age=5', age: '9' }, 'stale-on-arrival'],
+  [200, { 'cache-control': 'max-age=0, stale-while-revalidate=60' }, undefined],
+])('for the status %i with %j, has the reason %s', (status, headers, reason) => {
+  const fields = status === 206 ? ([['range', 'bytes=0-1']] as const) : [];
+  const response = { status, fields: Object.entries(headers) };
+  const exchange = {
+    request: { method: 'GET', fields },
+    response,
+    keyParts: [],
+    requestedAt: 0,
+    receivedAt: 0,
+  };
+  const decision = decideStorable(exchange, DEFAULT_CACHE_POLICY);
+  const seen = {
+    lookupReason: 'uri-miss',
+    notStored: decision.type === 'not-stored' ? decision.reason : null,
+    stored: decision.type === 'storable' ? decision.stored : null,
+    request: { fields, credentials: credentialsOf(fields), keyedUrl: '/', keyParts: () => [] },
+    response,
+  };
+  expect(diagnoseMiss(seen, DEFAULT_CACHE_POLICY, 0)?.reason).toBe(reason);
+});
