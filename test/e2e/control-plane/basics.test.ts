@@ -707,7 +707,10 @@ describe('a purge', () => {
     await fresh(PATH);
     const purged = await purge({ urls: [`${product.url.replace('http', 'HTTP')}${PATH}`] });
     expect(purged.status, JSON.stringify(purged.body)).toBe(200);
-    expect(purged.body).toMatchObject({ guarantee: 'committed', shards: { acked: 1, total: 1 } });
+    // The URL's two schemes may be in one shard or in two, depending on the port.
+    const { total } = purged.body.shards;
+    expect(total).toBeOneOf([1, 2]);
+    expect(purged.body).toMatchObject({ guarantee: 'committed', shards: { acked: total } });
     expect(purged.headers.get('roundel-bookmark')).toMatch(/^b1\./);
     await gives(PATH, 'fwd=');
   });
